@@ -34,6 +34,10 @@ help: ## list the targets
 build: ## compile bin/korvet
 	$(GO_BUILD) -o bin/korvet ./cmd/korvet
 
+.PHONY: editor
+editor: ## rebuild the console's bundle of CodeMirror, which is committed (needs npm)
+	cd internal/web/console/editor && npm ci --ignore-scripts --no-audit --no-fund && node build.js
+
 .PHONY: goflags
 goflags: ## print the flags with which your own go commands share this build cache
 	@echo '$(GOFLAGS)'

@@ -18,7 +18,7 @@ build() {
     -ldflags "$ldflags" -o $stage/korvet ./cmd/korvet
 }
 
-# licenses prints the licence and notice files of Go and of every module in the binary, which must accompany it.
+# licenses prints the licence and notice files of Go, every module and the console's editor, which must accompany the binary.
 licenses() {
   {
     echo "go $(go env GOROOT)"
@@ -27,6 +27,7 @@ licenses() {
     printf '\n======== %s\n\n' "$module"
     find "$dir/" -maxdepth 1 -type f \( -iname '*licen[cs]e*' -o -iname 'notice*' -o -iname 'copying*' \) ! -name '.*' ! -name '*.go' -exec cat {} +
   done
+  cat internal/web/console/static/codemirror.licenses.txt
 }
 
 rm -rf dist

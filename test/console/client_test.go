@@ -1,6 +1,7 @@
 package console
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -95,6 +96,26 @@ func (a api) awaitNone(request, text string) {
 		<-poll
 		status, body := a.send(request)
 		return status == 200 && !strings.Contains(body, text)
+	})
+}
+
+// awaitChange performs an action, and waits until a series of the broker's metrics has another value.
+func (a api) awaitChange(series string, action func()) {
+	a.t.Helper()
+	login := "Basic " + base64.StdEncoding.EncodeToString([]byte(a.user+":"+password))
+	read := func() string {
+		_, body := fetch(a.t, a.broker, "GET /metrics", "Authorization", login)
+		_, rest, _ := strings.Cut(body, series)
+		value, _, _ := strings.Cut(rest, "\n")
+		return value
+	}
+
+	before := read()
+	action()
+	poll := time.Tick(50 * time.Millisecond)
+	redistest.Eventually(a.t, series+" changes", func() bool {
+		<-poll
+		return read() != before
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // fetch sends "METHOD path body" with pairs of header name and value, and follows no redirect.
-func fetch(t *testing.T, b *harness.Broker, request string, headers ...string) (resp *http.Response, body string) {
+func fetch(t testing.TB, b *harness.Broker, request string, headers ...string) (resp *http.Response, body string) {
 	t.Helper()
 	parts := append(strings.SplitN(request, " ", 3), "")
 	req, err := http.NewRequestWithContext(t.Context(), parts[0], b.URL(parts[1]), strings.NewReader(parts[2]))

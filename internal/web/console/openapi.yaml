@@ -750,6 +750,12 @@ components:
         type: {description: 'AVRO, PROTOBUF or JSON.', type: string}
         version: {type: integer}
       type: object
+    TableColumns:
+      properties:
+        columns: {items: {$ref: '#/components/schemas/InspectColumn'}, type: array}
+        prefix: {description: 'Of the names of Kafka''s columns, such as offset.', type: string}
+        warning: {description: Why the columns of the newest records may be missing., type: string}
+      type: object
     TableDetail:
       properties:
         clustering: {allOf: [{$ref: '#/components/schemas/InspectClustering'}], description: Absent unless the table is or should be clustered.}
@@ -1334,6 +1340,15 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TableDetail'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: A topic's table, its columns and a page of its snapshots
+  /tables/{topic}/columns:
+    get:
+      operationId: getColumns
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TableColumns'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The columns of a live table
   /tables/{topic}/rows:
     get:
       operationId: getRows

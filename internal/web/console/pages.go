@@ -36,6 +36,7 @@ func pages() []page {
 		{"/groups/{group}", "group", "Groups", returning(groupPage)},
 		{"/tables", "tables", "Tables", returning(listTables)},
 		{"/tables/{topic}", "table", "Tables", returning(tablePage)},
+		{"/sql", "sql", "SQL", returning(sqlPage)},
 		{"/brokers", "brokers", "Brokers", returning(listBrokers)},
 		{"/brokers/{broker}", "broker", "Brokers", returning(getBroker)},
 		{"/transactions", "transactions", "Transactions", returning(listTransactions)},

@@ -110,6 +110,7 @@ func routes() []route {
 			sortable(list, "name, topic, lag, rows, size, files or updated")},
 		{"GET", "/tables/{topic}", "getTable", "A topic's table, its columns and a page of its snapshots",
 			returning(getTable), paged},
+		{"GET", "/tables/{topic}/columns", "getColumns", "The columns of a live table", returning(getColumns), nil},
 		{"GET", "/tables/{topic}/rows", "getRows", "The newest rows of a live table, as text",
 			streaming[tableRows]("application/json", getRows),
 			[]param{{"limit", "integer", "20 by default, at most 100."}}},

@@ -55,10 +55,18 @@ export async function call(method, path, body, signal) {
   throw await errorOf(response);
 }
 
+/** A failure that the API has reported. Its cause is the HTTP status. */
+export class ApiError extends Error {
+  /** @type {{offset: number, line: number, column: number} | undefined} the place in a SQL query */
+  position;
+}
+
 /** @param {Response} response */
 export async function errorOf(response) {
   const failure = await response.json().catch(() => ({}));
-  return new Error(failure.error?.message ?? `The server responded with status ${response.status}.`, { cause: response.status });
+  const error = new ApiError(failure.error?.message ?? `The server responded with status ${response.status}.`, { cause: response.status });
+  error.position = failure.error?.position;
+  return error;
 }
 
 /**

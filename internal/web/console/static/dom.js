@@ -23,6 +23,15 @@ export function element(tag, className, ...children) {
   return created;
 }
 
+/**
+ * @param {string} className
+ * @param {() => void} onclick
+ * @param {(Node | string)[]} children
+ * @returns {HTMLElement}
+ */
+export const button = (className, onclick, ...children) =>
+  Object.assign(element("button", className, ...children), { type: "button", onclick });
+
 /** @param {HTMLFormElement} form */
 export const fieldsOf = (form) => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]));
 
@@ -91,3 +100,22 @@ export const visible = (text) =>
     /[^\P{Cc}\t\r\n]|[\p{Bidi_Control}\u200b\u2028\u2029\u2060\ufeff]/gu,
     (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
+
+/**
+ * Changes only the nodes that differ, which keeps the focus, selections and scroll positions. An element with data-keep
+ * belongs to a script, and must always have the same position.
+ * @param {ChildNode} node
+ * @param {ChildNode} wanted
+ */
+export function patch(node, wanted) {
+  if (node.isEqualNode(wanted) || (node instanceof HTMLElement && "keep" in node.dataset)) return;
+  if (!(node instanceof Element && wanted instanceof Element && node.tagName === wanted.tagName)) return node.replaceWith(wanted);
+  for (const name of node.getAttributeNames()) if (!wanted.hasAttribute(name)) node.removeAttribute(name);
+  for (const { name, value } of wanted.attributes) node.setAttribute(name, value);
+  const [children, wantedChildren] = [[...node.childNodes], [...wanted.childNodes]];
+  for (const [i, child] of children.entries()) {
+    if (i < wantedChildren.length) patch(child, wantedChildren[i]);
+    else child.remove();
+  }
+  node.append(...wantedChildren.slice(children.length));
+}

@@ -1,27 +1,8 @@
 // Keeps a page current: periodic updates, filtering while typing, and recovery from an outage.
 import { askForLogin, errorOf, explain, fromScript, pagePath, sleep, urlOf } from "./api.js";
-import { fieldsOf, find, setQuery } from "./dom.js";
+import { fieldsOf, find, patch, setQuery } from "./dom.js";
 
 let latest = 0;
-
-/**
- * Changes only the nodes that differ, which keeps the focus, selections and scroll positions. An element with data-keep
- * belongs to a script, and must always have the same position.
- * @param {ChildNode} node
- * @param {ChildNode} wanted
- */
-function patch(node, wanted) {
-  if (node.isEqualNode(wanted) || (node instanceof HTMLElement && "keep" in node.dataset)) return;
-  if (!(node instanceof Element && wanted instanceof Element && node.tagName === wanted.tagName)) return node.replaceWith(wanted);
-  for (const name of node.getAttributeNames()) if (!wanted.hasAttribute(name)) node.removeAttribute(name);
-  for (const { name, value } of wanted.attributes) node.setAttribute(name, value);
-  const [children, wantedChildren] = [[...node.childNodes], [...wanted.childNodes]];
-  for (const [i, child] of children.entries()) {
-    if (i < wantedChildren.length) patch(child, wantedChildren[i]);
-    else child.remove();
-  }
-  node.append(...wantedChildren.slice(children.length));
-}
 
 async function load() {
   const response = await fetch(urlOf(pagePath + location.search), {

@@ -29,6 +29,9 @@ addEventListener("click", async ({ target }) => {
   }
 });
 
+const createTable = document.querySelector("[data-open=table][data-topic]");
+if (location.hash === "#create-table" && createTable instanceof HTMLElement) createTable.click();
+
 document.getElementById("logout")?.addEventListener("click", async () => {
   try {
     await call("DELETE", "/session");
@@ -40,7 +43,7 @@ document.getElementById("logout")?.addEventListener("click", async () => {
 
 addEventListener("keydown", (event) => {
   const search = document.querySelector("[type=search]");
-  if (event.key === "/" && search instanceof HTMLElement && !document.activeElement?.closest("dialog, input")) {
+  if (event.key === "/" && search instanceof HTMLElement && !document.activeElement?.closest("dialog, input, #editor")) {
     event.preventDefault();
     search.focus();
   }

@@ -1,0 +1,75 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+// sqlSource is a topic that the caller may read, and that has a table or can get one from the caller.
+type sqlSource struct {
+	Topic string `json:"topic"`
+	Table string `json:"table"` // empty if it has none
+}
+
+type sqlCatalog struct {
+	ClusterID, Namespace string
+	Sources              string // a JSON array of sqlSource
+	Warning              string
+}
+
+// sqlPage reads no table, so it is quick with thousands. The page asks for a table's columns when it needs them.
+func sqlPage(q *request) (*sqlCatalog, error) {
+	page := &sqlCatalog{ClusterID: q.Metadata.Cluster.ID(), Namespace: q.Storage.Namespace, Sources: "[]"}
+	if q.Storage.Tier == nil {
+		return page, nil
+	}
+
+	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
+	defer cancel()
+	mayRead := func(topic string) bool { return q.access.Allows(acl.Read, acl.Topic, topic) }
+	page.Warning = q.warning(q.Live.Sync(ctx, "", mayRead))
+
+	sources := []sqlSource{}
+	for _, t := range q.Metadata.Topics.All() {
+		table, hasTable := q.Metadata.Tables.TableOf(t.ID)
+		mayCreate := !t.Internal() && q.access.Allows(acl.AlterConfigs, acl.Topic, t.Name)
+		if mayRead(t.Name) && (hasTable || mayCreate) {
+			sources = append(sources, sqlSource{t.Name, table.Name})
+		}
+	}
+	slices.SortFunc(sources, func(a, b sqlSource) int { return strings.Compare(a.Topic, b.Topic) })
+
+	text, err := json.Marshal(sources)
+	page.Sources = string(text)
+	return page, err
+}
+
+type tableColumns struct {
+	Columns []inspect.Column `json:"columns"`
+	Prefix  string           `json:"prefix" doc:"Of the names of Kafka's columns, such as offset."`
+	Warning string           `json:"warning,omitempty" doc:"Why the columns of the newest records may be missing."`
+}
+
+// getColumns loads the live table, which gives the table the columns of the records that are not yet copied.
+func getColumns(q *request) (*tableColumns, error) {
+	topic, err := q.topic(acl.Read)
+	if err != nil {
+		return nil, err
+	}
+	table, err := q.liveTable(topic)
+	if err != nil {
+		return nil, err
+	}
+
+	isTemporary := func(c inspect.Column) bool {
+		return c.Role == jsoncolumns.Pending.String() || c.Role == jsoncolumns.Retired.String()
+	}
+	list := slices.DeleteFunc(table.Columns(), isTemporary)
+	return &tableColumns{list, table.Names().Prefix, q.warning(table.viewErr)}, nil
+}

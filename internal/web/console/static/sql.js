@@ -1,0 +1,176 @@
+// The SQL page. Only a click or a key starts a query, never the address, which another site can choose.
+import { ApiError, askForLogin, call, explain, isTemporary, sleep } from "./api.js";
+import { button, element, find, visible } from "./dom.js";
+import { Editor } from "./sql_editor.js";
+import { readLink, writeLink } from "./sql_link.js";
+import { openRecent, remember } from "./sql_recent.js";
+import { chartKind, chooseChart, download, dropResult, sentence, showResult } from "./sql_result.js";
+import { Runner } from "./sql_runner.js";
+import { listSources, suggest } from "./sql_sources.js";
+
+const runButton = find("#run", HTMLButtonElement);
+const stopButton = find("#stop", HTMLButtonElement);
+const downloadButton = find("#download", HTMLButtonElement);
+const shareButton = find("#share", HTMLButtonElement);
+const refresh = find("#refresh", HTMLSelectElement);
+const problem = find("#problem", HTMLElement);
+const linkNotes = find("#link-notes", HTMLElement);
+
+let linkTimer = 0;
+const editor = new Editor(find("#editor", HTMLElement), () => {
+  clearTimeout(linkTimer);
+  linkTimer = setTimeout(saveLink, 400); // Browsers limit how often a page may change its address.
+  showState();
+});
+
+const runner = new Runner({
+  onState: showState,
+  onError: showError,
+  onResult(result) {
+    problem.replaceChildren();
+    showResult(result, runner.state === "refreshing");
+  },
+});
+
+/** @type {import("./sql_sources.js").Actions} */
+const actions = {
+  insert: (text) => editor.insert(text),
+  run({ query, chart }) {
+    editor.replace(query);
+    chooseChart(chart);
+    scrollTo(0, 0);
+    run();
+  },
+};
+
+function saveLink() {
+  return writeLink({ q: editor.text, chart: chartKind, refresh: refresh.value });
+}
+
+function run() {
+  const isRepeated = runner.state === "running" && runner.query === editor.text;
+  if (runButton.disabled || isRepeated || !editor.text.trim()) return;
+
+  problem.replaceChildren();
+  linkNotes.replaceChildren();
+  editor.clearError();
+  remember(editor.text);
+  saveLink();
+  runner.run(editor.text);
+}
+
+function progressText() {
+  if (runner.state === "running") return "Running…";
+  if (runner.state === "downloading") return "Preparing the file…";
+  if (runner.state === "stopped") return "Stopped";
+  if (runner.state === "idle") return editor.text && !runner.query ? "Not run yet" : "";
+  if (editor.text !== runner.query) return runner.isActive ? "Refreshing the query as you last ran it" : "Edited since the last run";
+  return runner.isActive ? "Live" : "";
+}
+
+function showState() {
+  const progress = find("#progress", HTMLElement);
+  progress.textContent = progressText();
+  progress.className = progress.textContent === "Live" ? "state good" : "muted";
+
+  if (!runner.isActive && document.activeElement === stopButton) runButton.focus();
+  stopButton.disabled = !runner.isActive;
+  downloadButton.disabled = runner.state === "running";
+  find("#result", HTMLElement).ariaBusy = runner.state === "running" ? "true" : null;
+}
+
+/** @param {unknown} error */
+function showError(error) {
+  const isRefresh = runner.state === "refreshing";
+  const message = visible(explain(error));
+  problem.replaceChildren(element("pre", "", isRefresh ? `The result is out of date: ${message}` : message));
+  if (!isRefresh) dropResult();
+  if (!(error instanceof ApiError)) return;
+
+  if (error.cause === 401) problem.append(button("link", askForLogin, "Log in"));
+  if (error.position && editor.text === runner.query) {
+    const { offset, line, column } = error.position;
+    problem.append(button("link", editor.markError(offset, message), `Go to line ${line}, column ${column}`));
+  }
+}
+
+async function openLink() {
+  clearTimeout(linkTimer);
+  runner.reset();
+  dropResult();
+  problem.replaceChildren();
+
+  const link = await readLink();
+  if (![...refresh.options].some(({ value }) => value === link.refresh)) refresh.add(new Option(`Every ${link.refresh} s`, link.refresh));
+  refresh.value = link.refresh;
+  runner.refreshEvery(Number(link.refresh));
+  chooseChart(link.chart);
+  editor.replace(link.q);
+  linkNotes.textContent = link.notes.join("\n");
+  await suggest(link.q, actions);
+}
+
+async function share() {
+  const link = saveLink();
+  try {
+    await navigator.clipboard.writeText(link);
+  } catch {
+    // Plain HTTP has no clipboard API.
+    linkNotes.replaceChildren("Copy this link: ", element("code", "", link));
+    return getSelection()?.selectAllChildren(find("code", HTMLElement, linkNotes));
+  }
+  shareButton.textContent = "Copied";
+  await sleep(1500);
+  shareButton.textContent = "Copy link";
+}
+
+/** Says why SQL is off until it is on, since installing DuckDB needs no restart. */
+async function awaitEngine() {
+  const notice = find("#off", HTMLElement);
+  for (; ; await sleep(3000)) {
+    try {
+      const { enabled, reason } = await (await call("GET", "/sql")).json();
+      const text = enabled ? "" : `Queries cannot run here. ${sentence(reason)}`;
+      if (notice.textContent !== text) notice.textContent = text;
+      runButton.disabled = !enabled;
+      if (enabled) return;
+    } catch (error) {
+      runButton.disabled = false; // Running a query shows the error.
+      if (!isTemporary(error)) return;
+    }
+  }
+}
+
+runButton.onclick = run;
+stopButton.onclick = () => {
+  if (runner.state === "running") dropResult();
+  runner.stop();
+};
+downloadButton.onclick = () => download(runner);
+shareButton.onclick = share;
+refresh.onchange = () => {
+  runner.refreshEvery(Number(refresh.value));
+  saveLink();
+};
+find("#chart-kind", HTMLElement).onclick = ({ target }) => {
+  if (target instanceof HTMLButtonElement) chooseChart(target.value);
+  saveLink();
+};
+find("#show-recent", HTMLElement).onclick = () => openRecent((query) => editor.replace(query));
+find(".skip", HTMLElement).onclick = (event) => {
+  event.preventDefault(); // Its fragment would replace the query.
+  find("#main", HTMLElement).focus();
+};
+
+addEventListener("keydown", (event) => {
+  const isShortcut = event.key === "Enter" && (event.ctrlKey || event.metaKey);
+  if (!isShortcut || event.repeat || document.activeElement?.closest("a, dialog")) return;
+  event.preventDefault();
+  run();
+});
+addEventListener("hashchange", openLink);
+
+if (navigator.platform.startsWith("Mac")) find("#shortcut", HTMLElement).textContent = "⌘ Enter";
+listSources(actions);
+openLink();
+awaitEngine();

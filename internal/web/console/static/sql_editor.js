@@ -1,0 +1,122 @@
+// The editor of the SQL page. In a shadow root CodeMirror adopts its style sheets, so it needs no inline styles.
+import * as cm from "./codemirror.js";
+import { completionSources } from "./sql_complete.js";
+import { dialect } from "./sql_dialect.js";
+
+const selected = "color-mix(in srgb, var(--accent) 24%, transparent)";
+
+const theme = cm.EditorView.theme({
+  "&": { maxHeight: "45vh" },
+  "&.cm-focused": { outline: "none" }, // The card's border shows the focus.
+  ".cm-scroller": { overflow: "auto", font: "var(--mono)", fontSize: "13px" },
+  ".cm-content": { minHeight: "104px", padding: "10px 0" },
+  ".cm-gutters": { padding: "0 4px 0 8px", border: "none", background: "none", color: "var(--muted)" },
+  ".cm-cursor": { borderLeftColor: "var(--text)" },
+  ".cm-placeholder": { color: "var(--muted)" },
+  ".cm-selectionBackground, &.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground": { background: selected },
+  "&.cm-focused .cm-matchingBracket": { background: selected },
+  ".cm-lintRange-error": { background: "color-mix(in srgb, var(--bad) 14%, transparent)", textDecoration: "underline wavy var(--bad)" },
+  ".cm-tooltip": { overflow: "hidden", border: "1px solid var(--control)", borderRadius: "6px", background: "var(--surface)" },
+  ".cm-tooltip.cm-tooltip-autocomplete > ul": { maxHeight: "17em", font: "var(--mono)" },
+  ".cm-tooltip.cm-tooltip-autocomplete > ul > li": { display: "flex", justifyContent: "space-between", padding: "5px 10px" },
+  ".cm-tooltip-autocomplete ul li[aria-selected]": { background: selected, color: "inherit" },
+  ".cm-completionMatchedText": { fontWeight: "700", textDecoration: "none" },
+  ".cm-completionDetail": { color: "var(--muted)", fontStyle: "normal" },
+});
+
+const colours = cm.HighlightStyle.define([
+  { tag: [cm.tags.keyword, cm.tags.typeName], color: "var(--accent)" },
+  { tag: cm.tags.standard(cm.tags.name), color: "light-dark(#7a45c7, #bda0f5)" },
+  { tag: cm.tags.string, color: "var(--good)" },
+  { tag: cm.tags.special(cm.tags.string), color: "inherit" }, // a quoted name
+  { tag: [cm.tags.number, cm.tags.bool, cm.tags.null], color: "var(--warn)" },
+  { tag: cm.tags.comment, color: "var(--muted)", fontStyle: "italic" },
+]);
+
+// Tab accepts a completion, and otherwise leaves the editor. Mod-Enter belongs to the page.
+const keys = [
+  { key: "Tab", run: cm.acceptCompletion },
+  { key: "Mod-Enter", run: cm.closeCompletion, preventDefault: true },
+  ...cm.closeBracketsKeymap,
+  ...cm.defaultKeymap.filter(({ key }) => key !== "Mod-Enter"),
+  ...cm.historyKeymap,
+];
+
+/**
+ * Replaces a selection with typed text. Chromium would keep the old text's colour in an inline style, which the content
+ * security policy forbids.
+ * @param {InputEvent} event
+ * @param {cm.EditorView} view
+ */
+function typeOverSelection({ inputType, data }, view) {
+  const { from, to } = view.state.selection.main;
+  if (inputType !== "insertText" || !data || from === to) return false;
+
+  const insert = () => view.state.update(view.state.replaceSelection(data), { userEvent: "input.type", scrollIntoView: true });
+  const isHandled = view.state.facet(cm.EditorView.inputHandler).some((handle) => handle(view, from, to, data, insert));
+  if (!isHandled) view.dispatch(insert());
+  return true;
+}
+
+export class Editor {
+  #view;
+
+  /**
+   * @param {HTMLElement} host
+   * @param {() => void} onChange
+   */
+  constructor(host, onChange) {
+    const root = host.attachShadow({ mode: "open" });
+    const extensions = [
+      [theme, cm.lineNumbers(), cm.drawSelection(), cm.highlightSpecialChars(), cm.EditorView.lineWrapping],
+      [dialect, cm.syntaxHighlighting(colours), cm.bracketMatching(), cm.closeBrackets()],
+      [cm.history(), cm.keymap.of(keys), cm.autocompletion({ override: completionSources, icons: false })],
+      cm.EditorView.domEventHandlers({ beforeinput: typeOverSelection }),
+      cm.placeholder("SELECT … FROM …"),
+      cm.EditorView.contentAttributes.of({ "aria-label": "SQL query" }),
+      cm.EditorView.updateListener.of((update) => update.docChanged && onChange()),
+    ];
+    this.#view = new cm.EditorView({ root, parent: root, extensions });
+  }
+
+  get text() {
+    return this.#view.state.doc.toString();
+  }
+
+  /**
+   * Replaces all text. Undo brings it back.
+   * @param {string} text
+   */
+  replace(text) {
+    const { state } = this.#view;
+    const insert = state.toText(text);
+    this.#view.dispatch({ changes: { from: 0, to: state.doc.length, insert }, selection: { anchor: insert.length }, userEvent: "replace" });
+    this.clearError();
+    this.#view.focus();
+  }
+
+  /** @param {string} text */
+  insert(text) {
+    this.#view.dispatch(this.#view.state.replaceSelection(text));
+    this.#view.focus();
+  }
+
+  /**
+   * Underlines the word at a place, and returns a function that moves the cursor there.
+   * @param {number} offset in code points
+   * @param {string} message
+   */
+  markError(offset, message) {
+    const from = [...this.text].slice(0, offset).join("").length;
+    const word = this.text.slice(from).match(/^("[^"]*"|'[^']*'|[\p{L}\p{N}_]+|\S)/u)?.[0] ?? "";
+    this.#view.dispatch(cm.setDiagnostics(this.#view.state, [{ from, to: from + word.length, severity: "error", message }]));
+    return () => {
+      this.#view.dispatch({ selection: { anchor: Math.min(from, this.text.length) }, scrollIntoView: true });
+      this.#view.focus();
+    };
+  }
+
+  clearError() {
+    this.#view.dispatch(cm.setDiagnostics(this.#view.state, []));
+  }
+}

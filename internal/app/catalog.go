@@ -49,13 +49,13 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	}
 
 	log := limitRepeats(h.log.With(componentKey, "catalog")) // a polling client repeats its failure
-	policy := filePolicy{
+	h.policy = filePolicy{
 		cfg: &h.cfg, listeners: h.ports.kafka, clients: h.ports.clients,
 		alwaysServed: func(ctx context.Context) bool { return h.current().hasAlwaysServed(ctx) },
 		stamp:        func(user string) (string, error) { return a.users.Load().Stamp(user) }, // It is set before the tier.
 	}
 	h.files = tablefiles.New(tablefiles.Settings{
-		Tier: h.tier, Revalidate: s.Revalidate, Access: s.Access, Login: policy.login, Admit: policy.admit,
+		Tier: h.tier, Revalidate: s.Revalidate, Access: s.Access, Login: h.policy.login, Admit: h.policy.admit,
 		RequireCertificate: h.cfg.HTTP.TLS.ClientAuthRequired, MemoryBytes: int64(h.cfg.Memory.Budget) / servedFilesShare,
 		Observe: h.metrics.CatalogRequest, ShareSecret: h.shareServedSecret, Now: time.Now, Log: log,
 	})

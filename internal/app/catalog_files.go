@@ -29,6 +29,9 @@ var (
 	errFilesAfterUpgrade = errors.New("this cluster began on a release that did not serve these tables, so it serves only " +
 		"machines that have connected to its Kafka port: to serve all that reach the HTTP port, " +
 		"set korvet.storage.remote.catalog.serve-files=always")
+	errBucketAfterUpgrade = errors.New("this cluster began on a release that did not serve a bucket, whose tables can hold " +
+		"rows that have left their topics: to open them to those who may read a topic, " +
+		"set korvet.storage.remote.catalog.serve-files=always")
 )
 
 // filePolicy decides who gets credentials for the files of tables, beyond the ACLs. It admits only those
@@ -75,18 +78,26 @@ func (p filePolicy) admit(r *http.Request) error {
 		return errFilesInBrowser
 	case !consoleIsOpen && !slices.ContainsFunc(p.listeners, accepts):
 		return errFilesNoRoute
+	case p.needsConsent(r.Context()):
+		return errBucketAfterUpgrade
 	case !consoleIsOpen && p.mayBypassFirewall(r):
 		return errFilesAfterUpgrade
 	}
 	return nil
 }
 
+// needsConsent reports whether serving would open the history and the old snapshots in a bucket, which only the
+// holders of its keys could read before an upgrade. In 0.6.0, serve-files=true had no effect on a bucket.
+func (p filePolicy) needsConsent(ctx context.Context) bool {
+	remote := &p.cfg.Storage.Remote
+	inBucket := remote.Path != "" && !tablefiles.InDirectory(remote.Path)
+	return inBucket && remote.Catalog.ServeFiles != "always" && !p.alwaysServed(ctx)
+}
+
 // mayBypassFirewall reports whether the operator may rely on a request's machine not reaching the Kafka port.
 func (p filePolicy) mayBypassFirewall(r *http.Request) bool {
-	remote := &p.cfg.Storage.Remote
-	// In 0.6.0, true had no effect on a bucket, so it is no consent to serve one.
-	consentsForDirectory := remote.Catalog.ServeFiles == "true" && tablefiles.InDirectory(remote.Path)
-	allowed := remote.Catalog.ServeFiles == "always" || consentsForDirectory || p.clients.include(r)
+	serve := p.cfg.Storage.Remote.Catalog.ServeFiles
+	allowed := serve == "always" || serve == "true" || p.clients.include(r)
 	return !allowed && !p.alwaysServed(r.Context())
 }
 

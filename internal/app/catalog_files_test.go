@@ -60,7 +60,10 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 		"upgraded, turned on":         {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "always", bucket}},
 		"upgraded, true, a directory": {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", directory}},
 		"upgraded, true, a bucket": {
-			kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", bucket}, want: errFilesAfterUpgrade,
+			kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", bucket}, want: errBucketAfterUpgrade,
+		},
+		"upgraded, a user, a bucket": {
+			kafka: anywhere, upgraded: true, flags: []string{sasl, bucket}, user: "ann", want: errBucketAfterUpgrade,
 		},
 	} {
 		cfg := load(t, c.flags...)

@@ -10,7 +10,6 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
-	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
@@ -35,7 +34,7 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 		ServesFiles: servesFiles(c),
 		MaxReads:    max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
 		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
-		SQL: h.queries, RefuseSQL: func(isLocal bool) error { return refuseSQL(c, confine.Check(), isLocal) },
+		SQL: h.queries, RefuseSQL: h.refuseSQL,
 	}
 	for _, l := range h.ports.kafka {
 		o.Hosts = append(o.Hosts, l.AdvertisedHost)

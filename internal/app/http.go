@@ -25,6 +25,7 @@ type httpService struct {
 	server       *web.Server
 	catalogGuard *catalogGuard      // nil unless a standalone worker serves the catalog without a login
 	files        *tablefiles.Server // nil without a catalog
+	policy       filePolicy         // for files
 	queries      *engine.Engine
 	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 }

@@ -1,10 +1,12 @@
 package app
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/web"
 )
@@ -25,9 +27,20 @@ func (h *httpService) newQueryEngine(o *web.Options) *engine.Engine {
 	})
 }
 
-// refuseSQL returns why the settings allow a user of the console no queries, or nil. unconfined is the result of
+// refuseSQL implements console.Options.RefuseSQL.
+func (h *httpService) refuseSQL(ctx context.Context, isLocal bool) error {
+	if err := checkSQLSettings(&h.cfg, confine.Check(), isLocal); err != nil {
+		return err
+	}
+	if h.cfg.SQL.Enabled != "true" && h.policy.needsConsent(ctx) {
+		return errBucketAfterUpgrade
+	}
+	return nil
+}
+
+// checkSQLSettings returns why the settings allow a user no queries, or nil. unconfined is the result of
 // confine.Check, and isLocal says that the user is on the broker's machine.
-func refuseSQL(c *config.Config, unconfined error, isLocal bool) error {
+func checkSQLSettings(c *config.Config, unconfined error, isLocal bool) error {
 	remote := &c.Storage.Remote
 	isTrusted := c.SQL.Enabled == "true" || (isLocal && !c.AuthenticatesHTTP())
 	switch {

@@ -34,7 +34,7 @@ func TestUnconfinedQueriesNeedALocalUserOrASetting(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(refuseSQL(cfg, c.unconfined, c.isLocal)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(checkSQLSettings(cfg, c.unconfined, c.isLocal)); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

@@ -57,27 +57,36 @@ func TestEveryStoreIsServedToMachinesWithoutItsKeys(t *testing.T) {
 	})
 }
 
+const consent = "korvet.storage.remote.catalog.serve-files=always"
+
 func TestAnUpgradeOpensNoRowsToAMachineThatUsesOnlyHTTP(t *testing.T) {
-	t.Run("directory", func(t *testing.T) { newSite(t).checkUpgrade(t, harness.Format5) })
+	t.Run("directory", func(t *testing.T) {
+		s := newSite(t)
+		s.checkUpgrade(t, harness.Format5, func() {
+			s.laptop.expectOutput(t, "korvet sql -b a:9092 'SELECT city FROM trips'", "Rome")
+			s.c.expectOutput(t, "korvet sql -b a:9092 --catalog http://a:8080 'SELECT city FROM trips'", "Rome")
+		})
+	})
 	t.Run("bucket", func(t *testing.T) {
 		s := newSite(t)
 		s.useOnlyOnA(startMinIO(t, s))
-		s.checkUpgrade(t, harness.Format6)
+		s.checkUpgrade(t, harness.Format6, func() {
+			s.laptop.expectOutput(t, "! korvet sql -b a:9092 'SELECT city FROM trips' 2>&1", consent)
+			s.a.expectOutput(t, "curl -sS http://127.0.0.1:8080/api/v1/sql", consent)
+		})
 	})
 }
 
-func (s *site) checkUpgrade(t *testing.T, release string) {
-	const setting = "korvet.storage.remote.catalog.serve-files=always"
+func (s *site) checkUpgrade(t *testing.T, release string, withoutConsent func()) {
 	s.a.createTrips(t, harness.Release(t, release))
 
 	stop := s.a.start(t, "korvet server")
 	s.a.awaitReady(t)
-	s.laptop.expectOutput(t, "korvet sql -b a:9092 'SELECT city FROM trips'", "Rome")
-	s.c.expectOutput(t, "korvet sql -b a:9092 --catalog http://a:8080 'SELECT city FROM trips'", "Rome")
-	s.b.expectOutput(t, loadTrips, setting)
+	withoutConsent()
+	s.b.expectOutput(t, loadTrips, consent)
 
 	stop()
-	s.a.start(t, "korvet server --"+setting)
+	s.a.start(t, "korvet server --"+consent)
 	s.a.awaitReady(t)
 	s.b.expectOutput(t, loadTrips, "s3.secret-access-key")
 }

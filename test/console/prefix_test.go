@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -47,6 +48,17 @@ func (b tab) expectLinksBelowRoot() {
 	}
 }
 
+// runSnippet gives DuckDB the code on a table's page. It must read the table's files through the proxy too.
+func runSnippet(b tab, a api) {
+	filled := strings.NewReplacer("USER", a.user, "PASSWORD", password, "INSTALL iceberg;", "")
+	code := filled.Replace(b.MustElement(".block pre").MustText())
+	duckDB := exec.CommandContext(b.t.Context(), "env", append(harness.DuckDB(b.t), "duckdb", "-csv", "-c", code)...)
+	output, err := duckDB.CombinedOutput()
+	if err != nil || !strings.Contains(string(output), "9007199254740993") {
+		b.t.Errorf("%s\ngives %.500s (%v)", code, output, err)
+	}
+}
+
 func TestConsoleWorksBelowAProxysPathInChromium(t *testing.T) {
 	p, a := start(t, harness.Profile{FileTier: true, Args: []string{"--korvet.broker.sasl.enabled"}})
 	a.user = "alice"
@@ -65,6 +77,7 @@ func TestConsoleWorksBelowAProxysPathInChromium(t *testing.T) {
 		step(b, a)
 		b.expectLinksBelowRoot()
 	}
+	runSnippet(b, a)
 	for _, path := range []string{"/", "/brokers/0", "/topics/orders", "/registry", "/users", "/missing/page"} {
 		b.visit(path)
 		b.expectLinksBelowRoot()

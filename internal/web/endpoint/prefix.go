@@ -18,6 +18,10 @@ var plainPath = regexp.MustCompile(`^(/[\w~@:-][\w~@:.-]*)*$`)
 // Prefix returns the path below which a proxy serves the HTTP port, without a trailing slash. It is empty without such
 // a proxy, or if the header is not valid. The client can choose it freely, so it must not decide what the client may do.
 func Prefix(r *http.Request) (prefix string, valid bool) {
+	if r.Header.Get(RelayHeader) != "" { // The client talks to the relay, which adds the proxy's path itself.
+		return "", true
+	}
+
 	list := strings.Join(r.Header.Values(PrefixHeader), ",")
 	if len(list) > maxPrefixBytes {
 		return "", false

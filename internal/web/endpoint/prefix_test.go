@@ -33,3 +33,11 @@ func FuzzPrefix(f *testing.F) {
 		}
 	})
 }
+
+func TestARelaysClientHasNoPrefix(t *testing.T) {
+	r := withPrefix("/korvet")
+	r.Header.Set(RelayHeader, "localhost:1")
+	if got := PublicPath(r, "/"); got != "/" {
+		t.Errorf("got %q", got)
+	}
+}

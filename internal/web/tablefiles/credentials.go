@@ -91,7 +91,7 @@ func (s *Server) Vend(r *http.Request, table metadata.Table) (map[string]string,
 	keyID := base64.RawURLEncoding.EncodeToString(encoded)
 
 	return map[string]string{
-		"s3.endpoint":          endpoint.Origin(r).String() + "/", // ClickHouse needs the slash.
+		"s3.endpoint":          endpoint.Origin(r).String() + endpoint.PublicPath(r, "/"), // ClickHouse needs the slash.
 		"s3.path-style-access": "true",
 		"s3.region":            region,
 		"client.region":        region,

@@ -52,7 +52,8 @@ func (s signature) matches(r *http.Request, secret string) bool {
 // matchesAt signs the signed parts of the request again, and compares the results.
 func (s signature) matchesAt(host string, r *http.Request, secret string) bool {
 	// Clients escape a path in different ways, but all sign S3's canonical form.
-	target := &url.URL{Path: r.URL.Path, RawPath: httpbinding.EscapePath(r.URL.Path, false), RawQuery: r.URL.RawQuery}
+	path := endpoint.PublicPath(r, r.URL.Path)
+	target := &url.URL{Path: path, RawPath: httpbinding.EscapePath(path, false), RawQuery: r.URL.RawQuery}
 	again := &http.Request{Method: r.Method, Host: host, URL: target, Header: http.Header{}}
 	for _, name := range s.headers {
 		// The signer adds these two itself. The names stay in lower case, or it would leave out User-Agent.

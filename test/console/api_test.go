@@ -165,9 +165,11 @@ func supersededRowsAreHidden(a api, client *kgo.Client) {
 	a.expect(`POST /topics {"topic":"latest","table":"json","configs":{"cleanup.policy":"compact",
 		"remote.storage.iceberg.target.lag.ms":"1000"}}`, 200)
 	check(a.t, client.ProduceSync(a.t.Context(), numbered("latest", 50, 1, time.Now())...).FirstErr())
-	a.await("GET /tables/latest/rows?limit=1", `{\"n\":49}`)
+	a.await("GET /tables/latest", `"table_lag":0,`)
+	a.expect("GET /tables/latest/rows?limit=1", 200, `{\"n\":49}`)
 	a.expect(`POST /topics/latest/messages {"key":"49","value":"{\"n\":700}"}`, 200)
-	a.await("GET /tables/latest/rows?limit=1", `{"text":"49"},{"text":"700"}`)
+	a.await("GET /tables/latest", `"table_lag":0,`)
+	a.expect("GET /tables/latest/rows?limit=1", 200, `{"text":"49"},{"text":"700"}`)
 	a.expect("GET /tables/latest/rows?limit=2", 200, `{"text":"48"},{"text":"48"}`)
 }
 

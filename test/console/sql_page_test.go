@@ -22,6 +22,8 @@ const recordQueries = `{
 	};
 }`
 
+const firstCompletion = ".cm-tooltip:not(.cm-tooltip-autocomplete-disabled) li:first-child"
+
 func (b tab) press(modifier, key input.Key) { b.KeyActions().Press(modifier).Type(key).MustDo() }
 
 func (b tab) seeInEditor(selector, text string) {
@@ -145,12 +147,17 @@ func queryWithKeys(b tab, _ api) {
 	complete := func(typed, option, want string) {
 		b.t.Helper()
 		b.MustInsertText(typed)
-		b.seeInEditor("[aria-selected]", option)
-		// CodeMirror ignores keys for 75 ms after it has opened the list.
-		b.MustEval(`() => new Promise((resolve) => setTimeout(resolve, 100))`)
+		b.seeInEditor(firstCompletion, option)
 		b.Keyboard.MustType(input.Tab)
 		b.seeInEditor(".cm-line", want)
 	}
+	b.write("SELECT ")
+	complete("kafka_k", "kafka_key", "SELECT kafka_key")
+	b.MustInsertText(" AS sel")
+	b.seeInEditor(firstCompletion, "SELECT")
+	b.Keyboard.MustType(input.Enter)
+	b.seeInEditor(".cm-line:not(:last-child)", "AS sel")
+
 	b.write("FROM ")
 	complete("ord", "orders", "FROM orders")
 	complete(" o SELECT o.ord", "order", `o."order"`)
@@ -221,7 +228,8 @@ func downloadResult(b tab, _ api) {
 }
 
 func stopQueries(b tab, a api) {
-	const endless = "SELECT max(a.n + b.n + c.n + d.n + e.n) FROM orders a, orders b, orders c, orders d, orders e"
+	// The comment prevents completion, so only the running query loads the table.
+	const endless = "SELECT max(a.n + b.n + c.n + d.n + e.n) FROM orders a, orders b, orders c, orders d, orders e -- end"
 	const loads, canceled = `korvet_catalog_live_loads_total{result="ok"}`, `korvet_sql_query_seconds_count{result="canceled"}`
 	for _, stop := range []func(){func() { b.click("#stop", "Stop") }, func() { b.click("nav a", "Topics") }} {
 		a.awaitChange(loads, func() { b.query(endless) })
@@ -259,6 +267,6 @@ func TestSQLPageWithoutDuckDBOrTablesInChromium(t *testing.T) {
 	b.click("header a", "Query")
 	b.seeInEditor(".cm-line", "FROM my_trips")
 	b.write(`FROM "My.trips" SELECT cit`)
-	b.seeInEditor("[aria-selected]", "city")
+	b.seeInEditor(firstCompletion, "city")
 	b.fitsAPhone("/tables", "/sql", "/tables/My.trips")
 }

@@ -1,5 +1,14 @@
 // The parts of CodeMirror that the SQL page uses. `make editor` bundles them as static/codemirror.js.
-export { acceptCompletion, autocompletion, closeBrackets, closeBracketsKeymap, closeCompletion, ifNotIn } from "@codemirror/autocomplete";
+export {
+  acceptCompletion,
+  autocompletion,
+  closeBrackets,
+  closeBracketsKeymap,
+  closeCompletion,
+  ifNotIn,
+  moveCompletionSelection,
+  selectedCompletion,
+} from "@codemirror/autocomplete";
 export { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 export { keywordCompletionSource, SQLDialect, schemaCompletionSource } from "@codemirror/lang-sql";
 export { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";

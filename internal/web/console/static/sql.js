@@ -65,7 +65,8 @@ function progressText() {
   if (runner.state === "stopped") return "Stopped";
   if (runner.state === "idle") return editor.text && !runner.query ? "Not run yet" : "";
   if (editor.text !== runner.query) return runner.isActive ? "Refreshing the query as you last ran it" : "Edited since the last run";
-  return runner.isActive ? "Live" : "";
+  if (!runner.isActive) return "";
+  return problem.hasChildNodes() ? "Trying again…" : "Live";
 }
 
 function showState() {
@@ -100,7 +101,10 @@ async function openLink() {
   dropResult();
   problem.replaceChildren();
 
+  const before = editor.text;
   const link = await readLink();
+  if (editor.text !== before) return; // The user has begun to type while a table's columns were read.
+
   if (![...refresh.options].some(({ value }) => value === link.refresh)) refresh.add(new Option(`Every ${link.refresh} s`, link.refresh));
   refresh.value = link.refresh;
   runner.refreshEvery(Number(link.refresh));

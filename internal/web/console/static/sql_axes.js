@@ -61,6 +61,6 @@ function monthTicks(low, high, leastMonths) {
   const [first, last] = [new Date(low), new Date(high)].map((date) => 12 * date.getUTCFullYear() + date.getUTCMonth());
   return multiplesAround(first, last, step).map((month) => {
     const at = new Date(0).setUTCFullYear(0, month);
-    return { at, label: new Date(at).toISOString().slice(0, step < 12 ? 7 : 4) };
+    return { at, label: new Date(at).toISOString().replace(step < 12 ? /-01T.*/ : /-01-01T.*/, "") };
   });
 }

@@ -4,7 +4,7 @@ import { numberTicks, timeTicks } from "./sql_axes.js";
 import { plotOf } from "./sql_series.js";
 
 /** @import {Result} from "./sql_grid.js" */
-/** @import {Plot, Slot} from "./sql_series.js" */
+/** @import {Plot} from "./sql_series.js" */
 /** @typedef {{x: (value: number) => number, y: (value: number) => number, band: number}} Frame band is a slot's width */
 
 // In pixels. The height is also in sql.css.
@@ -80,11 +80,16 @@ function xAxis(plot, left, right) {
   const high = places[places.length - 1] + gap / 2;
   const x = linear(low, high, left, right);
 
-  const fitting = xTicks(plot, right - left, gap).filter(({ at, label }) => {
+  const shapes = [];
+  let taken = 0; // where the last label ends
+  for (const { at, label } of xTicks(plot, right - left, gap)) {
     const half = (label.length * characterWidth) / 2;
-    return at >= low && x(at) >= half && x(at) + half <= right;
-  });
-  const shapes = fitting.map(({ at, label }) => shape("text", { x: x(at), y: bottom + 18, "text-anchor": "middle" }, label));
+    const fits = at >= low && x(at) - half >= taken && x(at) + half <= right;
+    if (!fits) continue;
+
+    shapes.push(shape("text", { x: x(at), y: bottom + 18, "text-anchor": "middle" }, label));
+    taken = x(at) + half;
+  }
   return { x, band: x(low + gap) - left, shapes };
 }
 

@@ -48,7 +48,10 @@ async function completeNames(context) {
   const word = context.matchBefore(/\w*/);
   if (expectsTable && word) return word.text || context.explicit ? { from: word.from, options: tableOptions, validFor: /^\w*$/ } : null;
 
-  const columns = await columnsIn(context.state.doc.toString());
+  // Until the query names a table, those that are open in the list stand in.
+  const query = context.state.doc.toString();
+  const open = [...document.querySelectorAll("#sources [open] summary")].map((name) => name.textContent);
+  const columns = await columnsIn(/\bfrom\b/i.test(query) ? query : open.join(" "));
   const schema = { ...Object.fromEntries(namespaces.map((name) => [name, columns])), ...columns };
   const initial = word?.text.charAt(0).toLowerCase() ?? "";
   const someTables = tableOptions.filter(({ label }) => label.startsWith(initial)).slice(0, 1000); // Adding them takes quadratic time.

@@ -18,8 +18,10 @@ const theme = cm.EditorView.theme({
   ".cm-lintRange-error": { background: "color-mix(in srgb, var(--bad) 14%, transparent)", textDecoration: "underline wavy var(--bad)" },
   ".cm-tooltip": { overflow: "hidden", border: "1px solid var(--control)", borderRadius: "6px", background: "var(--surface)" },
   ".cm-tooltip.cm-tooltip-autocomplete > ul": { maxHeight: "17em", font: "var(--mono)" },
-  ".cm-tooltip.cm-tooltip-autocomplete > ul > li": { display: "flex", justifyContent: "space-between", padding: "5px 10px" },
+  ".cm-tooltip.cm-tooltip-autocomplete > ul > li": { display: "flex", gap: "10px", padding: "5px 10px" },
   ".cm-tooltip-autocomplete ul li[aria-selected]": { background: selected, color: "inherit" },
+  ".cm-tooltip-autocomplete ul:not(:has([aria-selected])) li:first-child::after": { content: '"Tab"', color: "var(--accent)" },
+  ".cm-completionLabel": { marginRight: "auto" },
   ".cm-completionMatchedText": { fontWeight: "700", textDecoration: "none" },
   ".cm-completionDetail": { color: "var(--muted)", fontStyle: "normal" },
 });
@@ -33,9 +35,19 @@ const colours = cm.HighlightStyle.define([
   { tag: cm.tags.comment, color: "var(--muted)", fontStyle: "italic" },
 ]);
 
-// Tab accepts a completion, and otherwise leaves the editor. Mod-Enter belongs to the page.
+/**
+ * Accepts the selected completion, or else the first. None is selected at first, or Enter would replace an alias at the end
+ * of a line with a keyword.
+ * @param {cm.EditorView} view
+ */
+function complete(view) {
+  if (!cm.selectedCompletion(view.state)) cm.moveCompletionSelection(true)(view);
+  return cm.acceptCompletion(view);
+}
+
+// Without a list of completions, Tab leaves the editor. Mod-Enter belongs to the page.
 const keys = [
-  { key: "Tab", run: cm.acceptCompletion },
+  { key: "Tab", run: complete },
   { key: "Mod-Enter", run: cm.closeCompletion, preventDefault: true },
   ...cm.closeBracketsKeymap,
   ...cm.defaultKeymap.filter(({ key }) => key !== "Mod-Enter"),
@@ -70,7 +82,11 @@ export class Editor {
     const extensions = [
       [theme, cm.lineNumbers(), cm.drawSelection(), cm.highlightSpecialChars(), cm.EditorView.lineWrapping],
       [dialect, cm.syntaxHighlighting(colours), cm.bracketMatching(), cm.closeBrackets()],
-      [cm.history(), cm.keymap.of(keys), cm.autocompletion({ override: completionSources, icons: false })],
+      [
+        cm.history(),
+        cm.keymap.of(keys),
+        cm.autocompletion({ override: completionSources, icons: false, selectOnOpen: false, interactionDelay: 0 }),
+      ],
       cm.EditorView.domEventHandlers({ beforeinput: typeOverSelection }),
       cm.placeholder("SELECT … FROM …"),
       cm.EditorView.contentAttributes.of({ "aria-label": "SQL query" }),

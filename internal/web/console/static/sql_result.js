@@ -44,7 +44,7 @@ export function showResult(result, isRefresh) {
   outcome.replaceChildren(element("b", "", size), ` · ${took} · ${new Date().toISOString().slice(11, 19)} UTC`);
 
   const notes = (result.warnings ?? []).map(sentence);
-  if (truncated && rows.length === maxRows) notes.push(`This page loads at most ${count(maxRows)} rows. A download can have more.`);
+  if (truncated && rows.length === maxRows) notes.push("A download can have more rows than this page");
   patch(warnings, Object.assign(element("p", "notice"), { id: warnings.id, textContent: notes.join("\n") }));
 
   if (!isRefresh) {

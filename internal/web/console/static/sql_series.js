@@ -14,15 +14,15 @@ const maxSeries = 8;
 const maxCategories = 100;
 
 /**
- * The x axis is the first time, or else the first column that is no number, or else the first of several numbers. The other
- * numbers are drawn, and the remaining columns split them into series.
+ * The x axis is the first time, or else the first column, unless that is the only number. The other numbers are drawn, and the
+ * remaining columns split them into series. x is -1 for the number of the row.
  * @param {Column[]} columns
  */
 function rolesOf(columns) {
   const all = [...columns.keys()];
   const numbers = all.filter((i) => isNumber(columns[i]));
   const others = all.filter((i) => !isNumber(columns[i]));
-  const x = all.find((i) => isTime(columns[i])) ?? others.at(0) ?? (numbers.length > 1 ? 0 : -1);
+  const x = all.find((i) => isTime(columns[i])) ?? (numbers.length > 1 ? 0 : others.at(0)) ?? -1;
   return { x, values: numbers.filter((i) => i !== x), splits: others.filter((i) => i !== x && !isTime(columns[i])) };
 }
 

@@ -85,7 +85,7 @@ func TestWrongTotalsAreNotContinued(t *testing.T) {
 		tail, err := uncommitted(new(put(t, tb, 0, 300, 310)), s.version.Metadata)
 		requireOK(t, err)
 		overlay := NewOverlay(tb, s, tb.chain.Store, keyindex.New(0).Table(""))
-		view, err := overlay.View(t.Context(), []*File{&tail}, nil, mergeRules(0).Options)
+		view, err := overlay.View(t.Context(), []MixedFile{{File: &tail}}, nil, mergeRules(0).Options)
 		requireOK(t, err)
 		m, err := table.ParseMetadataBytes(view.Metadata)
 		requireOK(t, err)

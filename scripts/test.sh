@@ -109,7 +109,7 @@ compile() {
 
 run_main_job() {
   go_test -run '^TestMainJob$' ./test/readers
-  go_test "$lean" -run 'Guard|Exact' ./internal/query/engine
+  go_test "$lean" -run 'Guard|Exact|AfterManyRows' ./internal/query/engine
   go_test -run '^TestMoreThanRedisHoldsPassesThroughBothTiers$' ./test/production
   go_test -run '^TestWritesGoOnWhenThePrimaryCrashes$' ./test/replicated
   go_test -run '^TestFormat.*OpensWhole$' ./test/upgrade

@@ -107,6 +107,9 @@ func TestTheQueryAPIWithDefaultSettings(t *testing.T) {
 	p, a := start(t, harness.Profile{FileTier: true, Args: []string{"--korvet.sql.duckdb-dir=" + harness.InstalledDuckDB(t)}})
 	a.createTableWith("my-trips", `{"city":"=Rome","timestamp":1}`)
 
+	a.expect(`POST /topics {"topic":"events.json"}`, 200)
+
+	a.expect(postQuery(`FROM "events.json"`), 400, "topic events.json has no table")
 	a.expect("GET /sql", 200, `"enabled":true`, `"namespace":"korvet_live"`, `"max_rows":100000`)
 	a.expect(postQuery(`SELECT timestamp FROM "my-trips"`), 200, "value_timestamp")
 	a.expect(postQuery(`SELECT citi FROM "my-trips"`), 400, `"position":{"offset":7,"line":1,"column":8}`)
@@ -169,8 +172,9 @@ func TestSQLCommandUsesTheBrokerWithoutDuckDB(t *testing.T) {
 		{1, 0, "--json", "SELECT id, 1.50 AS d FROM trips", `[{"id":9007199254740993,"d":"1.50"}]` + "\n", ""},
 		{0, 1, "--file=-", "SELECT city, key FROM trips", "city        key\nRome\\u001b  NULL\n", ""},
 		{0, 1, "--csv", "\ufeffSELECT ';' AS a;\r\nSELECT 2 AS b; -- end", "a\n;\nb\n2\n", ""},
-		{0, 1, "--csv", "FROM missing; SELECT 1", "", "missing does not exist"},
+		{0, 1, "--csv", "FROM missing; SELECT 1", "", "statement 1: Catalog Error"},
 		{0, 1, "--csv", "FROM range(3)", "range\n0\n1\n", "the result is incomplete"},
+		{1, 0, "--csv", "SELECT if(range = 900000, error('late'), range) FROM range(950000)", "", "late"},
 		{1, 1, "--csv", "SELECT 1", "", "the broker cannot run the query either"},
 	} {
 		b := p.Brokers[c.broker]
@@ -182,7 +186,7 @@ func TestSQLCommandUsesTheBrokerWithoutDuckDB(t *testing.T) {
 
 		out, err := cmd.Output()
 		if string(out) != c.wantOut || (err != nil) != (c.wantErrors != "") || !strings.Contains(stderr.String(), c.wantErrors) {
-			t.Errorf("%+v: got %q, %v, %s", c, out, err, stderr.String())
+			t.Errorf("%+v: got %.200q, %v, %s", c, out, err, stderr.String())
 		}
 	}
 }

@@ -57,6 +57,9 @@ func (c *Catalog) callQueryAPI(ctx context.Context, method string, body []byte, 
 	if response.StatusCode != http.StatusOK {
 		var refusal errorBody
 		_ = decoder.Decode(&refusal) // A proxy's response has no message.
+		if at := refusal.Error.Position; at != nil {
+			refusal.Error.Message += fmt.Sprintf("\nat line %d, column %d of the statement", at.Line, at.Column)
+		}
 		return &Refusal{Status: response.StatusCode, Message: refusal.Error.Message}
 	}
 	if err := decoder.Decode(answer); err != nil {
@@ -72,8 +75,17 @@ func (s *Session) RunOnBroker(ctx context.Context) error {
 		return fmt.Errorf("read statements: %w", err)
 	}
 
-	for _, query := range script.Statements() {
-		if err := s.queryBroker(ctx, query); err != nil {
+	if s.Format == CSV || s.Format == JSON {
+		s.Warn("this machine has no DuckDB, so the broker runs the query: nulls, times, bytes and nested values are " +
+			"written as in its query API")
+	}
+
+	statements := script.Statements()
+	for i, query := range statements {
+		err := s.queryBroker(ctx, query)
+		if err != nil && len(statements) > 1 {
+			return fmt.Errorf("statement %d: %w", i+1, err)
+		} else if err != nil {
 			return err
 		}
 	}

@@ -13,9 +13,6 @@ import (
 	"github.com/korvet-io/korvet/internal/spreadsheet"
 )
 
-// maxCellWidth keeps one long value from padding every row of a table.
-const maxCellWidth = 200
-
 // printResult prints a result of the broker's query API.
 func (s *Session) printResult(table *result.Table) error {
 	if !s.OutIsTerminal {
@@ -45,7 +42,7 @@ func printColumns(w io.Writer, table *result.Table) error {
 	out := tabwriter.NewWriter(buffered, 0, 0, 2, ' ', 0)
 	line := make([]string, len(table.Columns))
 	for i, column := range table.Columns {
-		line[i] = shorten(column.Name)
+		line[i] = escape.Line(column.Name)
 	}
 	fmt.Fprintln(out, strings.Join(line, "\t"))
 
@@ -53,7 +50,7 @@ func printColumns(w io.Writer, table *result.Table) error {
 		for i, cell := range row {
 			line[i] = "NULL"
 			if !cell.IsNull() {
-				line[i] = shorten(cell.Text())
+				line[i] = escape.Line(cell.Text())
 			}
 		}
 		fmt.Fprintln(out, strings.Join(line, "\t"))
@@ -61,14 +58,6 @@ func printColumns(w io.Writer, table *result.Table) error {
 
 	_ = out.Flush()
 	return buffered.Flush()
-}
-
-func shorten(text string) string {
-	start := fmt.Sprintf("%.*s", maxCellWidth, text)
-	if start != text {
-		start += "…"
-	}
-	return escape.Line(start)
 }
 
 // printObjects prints an array with an object for each row, as DuckDB's shell does. A BIGINT is a number there.

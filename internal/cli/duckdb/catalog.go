@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
@@ -59,7 +60,10 @@ func CatalogURL(port url.URL) *url.URL {
 
 // errorBody is the error format of the Iceberg REST specification.
 type errorBody struct {
-	Error struct{ Message string }
+	Error struct {
+		Message  string
+		Position *result.Position // only from the query API
+	}
 }
 
 // Refusal is an error response of the catalog.

@@ -13,6 +13,10 @@ import (
 // tokenVariable passes the relay's token to DuckDB. Other users can read a command line, but not an environment.
 const tokenVariable = "KORVET_SQL_TOKEN"
 
+// wholeResults makes DuckDB finish a query before its shell prints. Once the shell has begun, it can take an error for
+// the end of the rows, and exit with 0.
+const wholeResults = "SET streaming_buffer_size = '1TB'; "
+
 // arguments returns DuckDB's options, which it processes in order.
 func (s *Session) arguments(setup string) []string {
 	args := []string{"-cmd", setup}
@@ -55,7 +59,7 @@ func (s *Session) setup(endpoint string) (string, error) {
 	// because DuckDB 2.0 warns that ENDPOINT is now called URI, which 1.5 does not know.
 	return extensions + fmt.Sprintf("SET enable_logging = false; INSTALL iceberg; LOAD iceberg; "+
 		"%sATTACH '' AS %s (TYPE iceberg, ENDPOINT %s, TOKEN getenv(%s)); USE %[2]s.%[5]s; SET enable_logging = %t;",
-		textMacros+store, sqltext.CatalogAlias(s.copiedNamespace()), sqltext.Literal(endpoint), sqltext.Literal(tokenVariable),
+		wholeResults+textMacros+store, sqltext.CatalogAlias(s.copiedNamespace()), sqltext.Literal(endpoint), sqltext.Literal(tokenVariable),
 		sqltext.Identifier(s.Namespace), s.printsToTerminal()), nil
 }
 

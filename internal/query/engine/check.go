@@ -19,7 +19,7 @@ var (
 	tableFunctions = []string{"generate_series", "json_each", "json_tree", "range", "unnest"}
 	// forbiddenFunctions reach beyond their arguments: json_serialize_plan opens the files that its SQL names. A new
 	// version of DuckDB needs a review of this list.
-	forbiddenFunctions = []string{"getenv", "json_serialize_plan", "write_log"}
+	forbiddenFunctions = []string{"getenv", "json_serialize_plan", "setseed", "write_log"}
 )
 
 func checkText(query string) error {

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"fmt"
 	"runtime"
 	"strings"
 	"syscall"
@@ -56,7 +57,6 @@ func TestErrorsNameTheirCauseAndPlace(t *testing.T) {
 		{query: "SELECT 1\x00 WHERE false", message: "NUL"},
 		{query: "SELECT 1" + strings.Repeat(" ", MaxQueryBytes), message: "longer than 256 KiB"},
 		{query: "SELECT error(repeat('x', 100000))", message: "very long error"},
-		{query: "SELECT if(range < 9e6, 1, error('late')) FROM range(9000001) WHERE range % 100000 = 0", message: "late"},
 	} {
 		_, failed := run(t.Context(), e, c.query)
 		var place result.Position
@@ -66,6 +66,21 @@ func TestErrorsNameTheirCauseAndPlace(t *testing.T) {
 		if failed.Kind != Invalid || !strings.Contains(failed.Message, c.message) || place != c.place {
 			t.Errorf("%.80q: %+v at %+v, want %q at %+v", c.query, failed, place, c.message, c.place)
 		}
+	}
+}
+
+func TestAnErrorAfterManyRowsFailsTheQuery(t *testing.T) {
+	e := newEngine(t, func(s *Settings) { s.MaxRows, s.MaxBytes = 1_000_000, 64<<20 })
+	for row := 90_000; row < 300_000; row += 20_001 {
+		query := fmt.Sprintf("SELECT if(range = %d, error('late'), range || repeat('x', 100)) FROM range(300000)", row)
+		if table, failed := run(t.Context(), e, query); failed.Message != "Invalid Input Error: late" {
+			t.Errorf("an error in row %d: got %d rows, %+v", row, len(table.Rows), failed)
+		}
+	}
+
+	table, failed := run(t.Context(), e, "SELECT range || repeat('x', 10000) FROM range(300000)")
+	if !table.Truncated {
+		t.Errorf("a result that is larger than the memory is not cut off: %+v", failed)
 	}
 }
 

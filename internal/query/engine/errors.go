@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -42,7 +44,7 @@ func failure(kind Kind, format string, args ...any) *Error {
 
 func errOutOfMemory(limit int64) *Error {
 	return failure(OutOfMemory, "the query needs more memory than the %s that running queries share (korvet.sql.memory-bytes): "+
-		"read fewer columns, or sort, join and group fewer rows", humanize.IBytes(uint64(max(limit, 0))))
+		"add a LIMIT, read fewer columns, or sort, join and group fewer rows", humanize.IBytes(uint64(max(limit, 0))))
 }
 
 // exception is an error as DuckDB prints it.
@@ -54,6 +56,21 @@ type exception struct {
 	// EntryType and EntryName say what the catalog lacks.
 	EntryType string `json:"type"`
 	EntryName string `json:"name"`
+}
+
+// readFrom reports whether a line ends with an exception, which may have interrupted a row.
+func (e *exception) readFrom(line []byte) bool {
+	start := bytes.LastIndex(line, []byte(`{"exception_type":`))
+	return start >= 0 && json.Unmarshal(line[start:], e) == nil
+}
+
+// missingTable returns the name that the catalog has no table for, or "". DuckDB takes one such as events.json for a file.
+func (e *exception) missingTable() (name string) {
+	if e.EntryType == "Table" {
+		return e.EntryName
+	}
+	_, _ = fmt.Sscanf(e.Message, "Cannot access file %q", &name)
+	return name
 }
 
 // Error shortens the message, which can quote a value of any size.

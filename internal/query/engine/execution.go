@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -13,6 +14,8 @@ import (
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
+
+var listsColumns = regexp.MustCompile(`(?i)\b(SHOW\s+ALL|information_schema\.columns|duckdb_columns)\b`)
 
 // execution takes one query through a session: it is parsed and checked, bound for its types, and then run.
 type execution struct {
@@ -39,6 +42,10 @@ func (x *execution) run(ctx context.Context) (*result.Table, error) {
 	warnings, refusal := v.findings()
 	if err != nil {
 		return nil, x.explain(err, refusal)
+	}
+
+	if listsColumns.MatchString(x.Text) {
+		warnings = append(warnings, "DuckDB lists a column __ for each table that the query has not read: use DESCRIBE instead")
 	}
 	table.Warnings = append(warnings, table.Warnings...)
 	return table, nil
@@ -81,8 +88,8 @@ func (x *execution) fetch(columns []result.Column) (*result.Table, error) {
 	}
 
 	// One more row than the limit shows whether the result is complete.
-	statement := fmt.Sprintf("SELECT json_array(%s) FROM (FROM %s LIMIT %d);", strings.Join(values, ", "), x.source, x.MaxRows+1)
-	rows, err := x.session.exchange(statement, x.settings.MaxBytes)
+	query := fmt.Sprintf("SELECT json_array(%s) FROM (FROM %s LIMIT %d)", strings.Join(values, ", "), x.source, x.MaxRows+1)
+	rows, err := x.session.exchange(printStatement(query), x.settings.MaxBytes)
 	if err != nil && !errors.Is(err, errTooLarge) {
 		return nil, err
 	}
@@ -124,9 +131,7 @@ func (x *execution) explain(err error, refusal *Error) error {
 	}
 
 	lines := append([]string{thrown.Error()}, hints.Quotes(x.script, thrown.Error(), x.settings.Namespace)...)
-	explained := &Error{Kind: Invalid, Message: strings.Join(lines, "\n"), Position: thrown.positionIn(x.Text)}
-	if thrown.EntryType == "Table" {
-		explained.MissingTable = thrown.EntryName
+	return &Error{
+		Kind: Invalid, Message: strings.Join(lines, "\n"), Position: thrown.positionIn(x.Text), MissingTable: thrown.missingTable(),
 	}
-	return explained
 }

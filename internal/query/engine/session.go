@@ -65,7 +65,8 @@ func loadStatements(duckdb install.Installation, memoryBytes int64) string {
 		"SET memory_limit = '%dB'; SET temp_directory = ''; SET enable_external_file_cache = false; SET TimeZone = 'UTC'; "+
 		"SET allow_persistent_secrets = false; SET allow_community_extensions = false; "+
 		"SET autoinstall_known_extensions = false; SET autoload_known_extensions = false; "+
-		"SET extension_directory = %s; LOAD avro; LOAD httpfs; LOAD iceberg; ",
+		"SET extension_directory = %s; LOAD avro; LOAD httpfs; LOAD iceberg; "+
+		`ATTACH ':memory:' AS "no tables"; USE "no tables"; DETACH memory; `, // "memory" may be the cluster's namespace.
 		threads, memoryBytes/5*4, asData(duckdb.Extensions))
 }
 
@@ -73,7 +74,8 @@ func loadStatements(duckdb install.Installation, memoryBytes int64) string {
 // server with ?s3_endpoint=, so the relay is also the proxy for all requests.
 func lockStatements(address string) string {
 	return fmt.Sprintf("SET http_proxy = '%s'; SET allowed_directories = ['s3:/%s', 'http://%[1]s%[3]s/']; "+
-		"SET enable_external_access = false; SET lock_configuration = true;", address, endpoint.Files, endpoint.Catalog)
+		"SET allowed_paths = ['%s']; SET enable_external_access = false; SET lock_configuration = true;",
+		address, endpoint.Files, endpoint.Catalog, outputPath)
 }
 
 // attach begins a query. Its transaction loads each table once, however often the query is bound.
@@ -93,5 +95,5 @@ func (s *session) attach(namespace string) error {
 
 // detach makes DuckDB forget the tables and their credentials. If that fails, the session ends.
 func (s *session) detach(namespace string) {
-	_ = s.do("detach catalog", "ROLLBACK; USE memory.main; DETACH "+sqltext.CatalogAlias(namespace)+";")
+	_ = s.do("detach catalog", `ROLLBACK; USE "no tables".main; DETACH `+sqltext.CatalogAlias(namespace)+";")
 }

@@ -36,6 +36,15 @@ type shell struct {
 // as it is.
 func asData(text string) string { return "decode(unhex('" + hex.EncodeToString([]byte(text)) + "'))" }
 
+// outputPath is the shell's standard output.
+const outputPath = "/dev/stdout"
+
+// printStatement returns a statement that prints the one column of a large result as it is computed. A plain SELECT
+// will not do: once the shell has begun to print, it can take an error for the end of the rows.
+func printStatement(query string) string {
+	return "COPY (" + query + ") TO '" + outputPath + "' (FORMAT csv, HEADER false, QUOTE '', ESCAPE '', USE_TMP_FILE false);"
+}
+
 func shellArguments() []string { return []string{"-no-init", "-batch", "-list", "-noheader"} }
 
 // startShell starts a command. The shell must be stopped, even if its process has ended.
@@ -111,7 +120,7 @@ func (s *shell) exchange(statements string, maxBytes int64) (rows []json.RawMess
 		case len(line) == 0:
 		case line[0] == '[' && json.Valid(line):
 			rows = append(rows, line)
-		case json.Unmarshal(line, &thrown) == nil && thrown.Type != "":
+		case thrown.readFrom(line):
 			failed = &thrown
 		default:
 			return nil, s.fail(fmt.Errorf("DuckDB has failed: %.500s", line))

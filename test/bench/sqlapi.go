@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/test/bench/proc"
 	"github.com/korvet-io/korvet/test/bench/system"
 )
@@ -98,11 +99,10 @@ func (m *sqlMeasurement) unqueried(ctx context.Context) error {
 	}
 
 	pid := m.processes()["broker"]
-	resident, err := proc.Resident(pid)
-	children, childrenErr := proc.CountChildren(pid)
-	m.add("sql.idle.resident", float64(resident))
-	m.add("sql.idle.children", float64(children-1)) // One is Redis.
-	return errors.Join(err, childrenErr)
+	children, err := proc.CountChildren(pid)
+	m.add("sql.idle.memory", float64(confine.Memory(pid))) // The program's own pages vary with the page cache.
+	m.add("sql.idle.children", float64(children-1))        // One is Redis.
+	return err
 }
 
 func (m *sqlMeasurement) freshness(ctx context.Context) error {

@@ -8,7 +8,7 @@ var sqlMetrics = []metric{
 	{"sql.group.local", "SQL: GROUP BY, by korvet sql", milliseconds, false},
 	{"sql.p99.alone", "SQL: producers' p99 without queries", milliseconds, false},
 	{"sql.p99.beside", "SQL: producers' p99 beside the most queries allowed", milliseconds, false},
-	{"sql.idle.resident", "SQL: memory of a broker that nobody queries", megabytes, false},
+	{"sql.idle.memory", "SQL: anonymous memory of a broker that nobody queries", megabytes, false},
 	{"sql.idle.children", "SQL: its child processes besides Redis", count, false},
 }
 

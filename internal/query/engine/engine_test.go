@@ -78,7 +78,7 @@ func TestAnErrorAfterManyRowsFailsTheQuery(t *testing.T) {
 		}
 	}
 
-	table, failed := run(t.Context(), e, "SELECT range || repeat('x', 10000) FROM range(300000)")
+	table, failed := run(t.Context(), e, "SELECT range || repeat('x', 2000) FROM range(900000)")
 	if !table.Truncated {
 		t.Errorf("a result that is larger than the memory is not cut off: %+v", failed)
 	}

@@ -49,11 +49,16 @@ func continueJob(t *testing.T, job *harness.Job, variables ...string) {
 	}
 }
 
-// countOnBroker requires every record from the broker's own DuckDB.
+// countOnBroker requires every record from the broker's own DuckDB. It poses as a proxy, whose queries run only if the
+// broker can confine them.
 func countOnBroker(t *testing.T, job *harness.Job) {
 	t.Helper()
 	query := fmt.Sprintf(`{"query":"SELECT count(*) AS n FROM %s","format":"csv"}`, job.Topic)
-	response, err := http.Post("http://"+httpAddr+"/api/v1/sql", "application/json", strings.NewReader(query))
+	request, err := http.NewRequest(http.MethodPost, "http://"+httpAddr+"/api/v1/sql", strings.NewReader(query))
+	must(t, err)
+	request.Header = http.Header{"Content-Type": {"application/json"}, "Via": {"1.1 proxy"}}
+
+	response, err := http.DefaultClient.Do(request)
 	must(t, err)
 	defer func() { _ = response.Body.Close() }()
 

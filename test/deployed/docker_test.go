@@ -39,15 +39,15 @@ func checkImage(t *testing.T, g *guest) {
 	g.await("docker exec broker test ! -e /proc/" + orphan)
 
 	g.stopContainer()
-	g.startContainer(confined)
+	g.startContainer("--env KORVET_CONSOLE_ALLOW_REMOTE=true " + confined)
 	continueJob(t, job)
+	countOnBroker(t, job)
 	g.stopContainer()
 
 	g.startContainer("--init korvet server --ephemeral")
 	job = startJob(t, "trips")
 	continueJob(t, job)
 	g.expect("docker exec broker korvet sql --csv 'SELECT count(*) FROM trips' | tail -1", strconv.Itoa(job.Records))
-	countOnBroker(t, job)
 	g.stopContainer()
 }
 

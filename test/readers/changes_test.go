@@ -56,8 +56,11 @@ var maintenance = map[string][]string{
 	},
 }
 
-// repeated matches the conflicts with copying after which a statement is retried.
-var repeated = []string{"could not be found in the latest snapshot", "Commit failed", "CommitFailedException", "Failed to commit"}
+// repeated matches the conflicts with copies and merges after which a statement is retried.
+var repeated = []string{
+	"could not be found in the latest snapshot", "Commit failed", "CommitFailedException", "Failed to commit",
+	"Deleted data files were found", // PyIceberg, if the worker has just rewritten the file
+}
 
 // refuses checks that forbidden changes are rejected with a reason and leave the table unchanged.
 func (w *world) refuses(t *testing.T, all []*engine) {

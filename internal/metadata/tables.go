@@ -32,6 +32,9 @@ type Table struct {
 // ErrNoTables means that a table is needed, but Options.Tables is empty.
 var ErrNoTables = errors.New("korvet.storage.remote.path is not set")
 
+// ErrTableChanged means that the caller must read a table's entry again.
+var ErrTableChanged = errors.New("a copy to the table has begun meanwhile")
+
 // ErrTableDropPending means that remote storage cannot be enabled again until the topic's old table is dropped.
 var ErrTableDropPending = errors.New("the remote data from before remote.storage.enable was turned off " +
 	"has not been deleted yet: try again after the storage worker's next tick")
@@ -177,12 +180,20 @@ func (reg *TableRegistry) freeName(ctx context.Context, name, encoded string) (b
 
 // DropTable permanently detaches a table from its topic and frees its name. The storage worker then deletes its files
 // and calls ForgetTable. It is idempotent. Errors: ErrSuperseded, ErrUnavailable (the table may have been dropped).
-func (reg *TableRegistry) DropTable(ctx context.Context, t Table) error {
+func (reg *TableRegistry) DropTable(ctx context.Context, t Table) error { return reg.drop(ctx, t, "") }
+
+// DropUnusedTable is DropTable for a table that was found to have no records. It fails with ErrTableChanged if t.Copied
+// is outdated, because a copy has then begun, whose records may already have left Redis.
+func (reg *TableRegistry) DropUnusedTable(ctx context.Context, t Table) error {
+	return reg.drop(ctx, t, strconv.Itoa(int(t.Copied)))
+}
+
+func (reg *TableRegistry) drop(ctx context.Context, t Table, requiredCopied string) error {
 	t.DroppedMs = max(1, reg.now().UnixMilli())
 	encoded, revision, err := reg.encodeChange(t)
 	if err == nil {
 		err = reg.changeTable(ctx, reg.conn.scripts.tableDrop,
-			t.Name, t.TopicID.String(), t.Location, t.folder(), encoded, revision)
+			t.Name, t.TopicID.String(), t.Location, t.folder(), encoded, revision, requiredCopied)
 	}
 	if err != nil {
 		return fmt.Errorf("drop table %s: %w", t.Name, err)
@@ -249,8 +260,13 @@ func (reg *TableRegistry) changeTable(ctx context.Context, script *rueidis.Lua, 
 	if err := reg.conn.ready(); err != nil {
 		return err
 	}
-	if _, err := reg.conn.write(ctx, script, reg.conn.keys.tables(), args...); err != nil {
+
+	reply, err := reg.conn.write(ctx, script, reg.conn.keys.tables(), args...)
+	if err != nil {
 		return err
+	}
+	if text(reply, 0) == "CHANGED" {
+		return ErrTableChanged
 	}
 	return reg.reload(ctx)
 }

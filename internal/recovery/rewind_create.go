@@ -57,7 +57,13 @@ func (a *attempt) createTopic(ctx context.Context, v *versions, id uuid.UUID) er
 		return nil
 	}
 
-	// The earlier topic must have been deleted before this one was created. These steps repeat that deletion.
+	// The earlier topic must have been deleted before this one was created. These steps repeat that deletion. The table
+	// goes first, so that nothing is deleted if a copy to it has begun since the check.
+	if v.entry != nil {
+		if err := a.Live.Tables.DropUnusedTable(ctx, *v.entry); err != nil {
+			return err
+		}
+	}
 	if v.have != nil {
 		if err := a.deleteTopic(ctx, v.have); err != nil {
 			return err
@@ -65,11 +71,6 @@ func (a *attempt) createTopic(ctx context.Context, v *versions, id uuid.UUID) er
 	}
 	for keys, topicID := range earlier {
 		if err := a.Messages.Delete(ctx, keys, topicID); err != nil {
-			return err
-		}
-	}
-	if v.entry != nil {
-		if err := a.Live.Tables.DropTable(ctx, *v.entry); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"os"
@@ -21,6 +22,7 @@ func (w *fixture) catchUp() *CatchUp {
 	log := slog.New(slog.DiscardHandler)
 	live, err := metadata.Open(w.Context(), w.redis.Client(), metadata.Options{
 		Namespace: "korvet", NoBroker: true, Timeout: time.Minute, Schema: w.source.Schema, Log: log,
+		Tables: strings.TrimSuffix(w.source.NamespaceFolder(), "/"),
 	})
 	if err != nil {
 		w.Fatal(err)
@@ -62,6 +64,42 @@ func TestATableThatIsCreatedAfterTheListingIsNotGone(t *testing.T) {
 	cancel()
 	if _, err := a.tableInUse(canceled, v); err == nil {
 		t.Error("a listing that failed gave a verdict")
+	}
+}
+
+func TestATableIsKeptIfItsFirstCopyBeginsDuringTheAttempt(t *testing.T) {
+	w := newFixture(t)
+	a := &attempt{CatchUp: w.catchUp(), saved: &backup.State{}}
+	topic, err := a.Live.Topics.Create(t.Context(), "orders", 1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	unused, err := a.Live.Tables.EnsureTable(t.Context(), topic)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := &versions{name: "orders", have: topic, entry: &unused}
+	v.saved = &backup.Topic{Name: "orders", ID: later1, Logs: []backup.Bounds{{}}}
+
+	worker := w.catchUp().Live
+	if err := worker.Tables.CoverTable(t.Context(), unused, 0); err != nil {
+		t.Fatal(err)
+	}
+	attachErr := a.attachTable(t.Context(), v, &remote.Found{})
+	createErr := a.createTopic(t.Context(), v, later1)
+
+	if !errors.Is(attachErr, metadata.ErrTableChanged) || !errors.Is(createErr, metadata.ErrTableChanged) {
+		t.Errorf("replacing the table: %v; replacing the topic: %v", attachErr, createErr)
+	}
+	current, kept, _ := a.Live.Tables.FindTable(t.Context(), topic.ID)
+	_, err = a.Live.Topics.TopicByID(t.Context(), topic.ID)
+	if !kept || err != nil {
+		t.Fatalf("the table is kept: %t; the topic: %v", kept, err)
+	}
+
+	err = a.Live.Tables.DropUnusedTable(t.Context(), current)
+	if err != nil || len(a.Live.Tables.DroppedTables()) != 1 {
+		t.Errorf("an unchanged table was not dropped: %v", err)
 	}
 }
 

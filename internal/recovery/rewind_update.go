@@ -152,9 +152,10 @@ func agree(log *redisstream.PartitionStatus, tableEnd int64, epochs epoch.Histor
 }
 
 func (a *attempt) attachTable(ctx context.Context, v *versions, table *remote.Found) error {
-	// tableFits has found that the registered table is empty or deleted, so dropping it loses no records.
+	// tableFits has found that the registered table is empty or deleted, so dropping it loses no records. If a copy
+	// has begun since, this attempt fails, and the next one finds the table in use.
 	if v.entry != nil {
-		if err := a.Live.Tables.DropTable(ctx, *v.entry); err != nil {
+		if err := a.Live.Tables.DropUnusedTable(ctx, *v.entry); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -26,6 +27,28 @@ func TestDocumentationMatchesTheTable(t *testing.T) {
 	}
 	if string(got) != want {
 		t.Errorf("%s does not match the table: run go test ./internal/config/topicconfig -update", page)
+	}
+}
+
+// Kafka refuses a topic with a setting that it does not know.
+func TestTheGuideKeepsKorvetsSettingsFromMirrorMaker(t *testing.T) {
+	guide, err := os.ReadFile("../../../docs/guides/migrating.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, list, _ := strings.Cut(string(guide), "\nconfig.properties.exclude =")
+	list, _, _ = strings.Cut(strings.NewReplacer("\\\n", "", " ", "", ",", "|").Replace(list), "\n")
+	excluded := regexp.MustCompile("^(" + list + ")$")
+
+	for _, s := range table() {
+		if s.Product && !excluded.MatchString(s.Name) {
+			t.Errorf("config.properties.exclude lacks %s", s.Name)
+		}
+	}
+	for _, name := range []string{"cleanup.policy", "retention.ms", "delete.retention.ms", "max.message.bytes"} {
+		if excluded.MatchString(name) {
+			t.Errorf("config.properties.exclude matches %s, which must be copied", name)
+		}
 	}
 }
 

@@ -25,7 +25,25 @@ services:
   redis:
     image: redis:7.2
     restart: unless-stopped
-    command: redis-server --appendonly yes --maxmemory 512mb --maxmemory-policy noeviction
+    # A crash can tear the last append in Redis's file, and what is left of it would later displace acknowledged records.
+    # Two starts without clients remove it: the first cuts the torn command, and the second the rest of its transaction.
+    # redis-check-aof --fix would also discard everything after damage in the middle of the file.
+    entrypoint:
+      - sh
+      - -c
+      - |
+        manifest=appendonlydir/appendonly.aof.manifest
+        if [ -e $$manifest ] && ! redis-check-aof $$manifest; then
+          for start in 1 2; do
+            redis-server --appendonly yes --save '' --port 0 --unixsocket repair.sock --replicaof 127.0.0.1 0 &
+            while kill -0 $$! && [ "$$(redis-cli -s repair.sock ping)" != PONG ]; do sleep 0.1; done 2>/dev/null
+            kill $$!
+            wait
+          done
+        fi
+        exec docker-entrypoint.sh "$$@"
+      - sh
+    command: redis-server --appendonly yes --aof-load-truncated no --maxmemory 512mb --maxmemory-policy noeviction
     volumes: ["redis:/data"]
   s3:
     image: versity/versitygw:v1.8.0

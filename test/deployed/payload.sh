@@ -50,7 +50,8 @@ build_images() {
 FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y redis-server && rm -r /var/lib/apt/lists/*
 WORKDIR /data
-ENTRYPOINT ["sh", "-c", "exec \"$@\" --protected-mode no", "-"]
+RUN cd /usr/local/bin && printf '#!/bin/sh\nexec "$@" --protected-mode no\n' > docker-entrypoint.sh && chmod +x docker-entrypoint.sh
+ENTRYPOINT ["docker-entrypoint.sh"]
 EOF
   build_image docker.io/versity/versitygw:v1.8.0 <<'EOF'
 FROM debian:bookworm-slim

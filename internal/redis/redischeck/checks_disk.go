@@ -38,6 +38,21 @@ func persistence(f Facts, _ Use) []Finding {
 	return one(found)
 }
 
+// tornAppends reports a server that would keep the beginning of an append that a crash has torn. korvet repairs the files
+// of the servers that it runs itself.
+func tornAppends(f Facts, u Use) []Finding {
+	loadsTornFile := f.Info["aof_enabled"] == "1" && f.Config["aof-load-truncated"] == "yes"
+	if !loadsTornFile || u.Child || u.Peers {
+		return nil
+	}
+	return one(Finding{
+		Check: "torn-aof", Level: Warning, Seen: "aof-load-truncated yes",
+		Why: "after a crash, Redis can leave half of an append in its file, which displaces acknowledged records at the " +
+			"next restart; with no, it refuses such a file until you run redis-check-aof --fix",
+		Settings: []string{"aof-load-truncated no"},
+	})
+}
+
 // disk reports disk writes that failed or were too slow.
 func disk(f Facts, _ Use) []Finding {
 	var found []Finding

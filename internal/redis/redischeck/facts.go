@@ -47,7 +47,7 @@ const roundTrips = 50
 // configNames are the settings that the checks use. None is a secret.
 var configNames = [...]string{
 	"save", "appendfsync", "no-appendfsync-on-rewrite", "stream-node-max-bytes", "stream-node-max-entries",
-	"min-replicas-to-write", "timeout", "tcp-keepalive", "disable-thp", "cluster-require-full-coverage",
+	"min-replicas-to-write", "timeout", "tcp-keepalive", "disable-thp", "cluster-require-full-coverage", "aof-load-truncated",
 }
 
 // ReadStart collects the facts that JudgeStart needs. It fails only if Redis is unavailable.

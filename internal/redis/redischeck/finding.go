@@ -49,7 +49,7 @@ func startupChecks() []check {
 
 // Judge returns all findings, the worst first.
 func Judge(f Facts, u Use) []Finding {
-	all := run(f, u, append(startupChecks(), trimsUntested, configAccess, disk, memory, fragmentation, nodes, role,
+	all := run(f, u, append(startupChecks(), trimsUntested, configAccess, tornAppends, disk, memory, fragmentation, nodes, role,
 		coverage, replicas, latency, clients, forks, users, workerCommands, workerHealth))
 	for i := range all {
 		if u.Peers {

@@ -100,7 +100,9 @@ func (h health) notReady() []string {
 	if p.store.Cluster.CutOff() {
 		why = append(why, "this broker is cut off from Redis or from most of its servers, and sends clients to the others")
 	}
-	if p.store.Cluster.OffDuty() {
+	if conflict := p.store.Cluster.AddressConflict(); conflict != nil {
+		why = append(why, conflict.Error())
+	} else if p.store.Cluster.OffDuty() {
 		why = append(why, "this broker leaves its partitions and groups to the healthy members")
 	}
 	if p.kafka == nil { // a broker still serves its clients

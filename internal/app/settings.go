@@ -51,6 +51,7 @@ func (p *parts) metadataOptions(schema *topicconfig.Schema, listeners map[string
 		Host:      c.AdvertisedHost,
 		Port:      int32(c.AdvertisedPort),
 		Listeners: listeners,
+		OwnHosts:  countOwnHosts(&p.cfg),
 		Tables:    tablesLocation(&p.cfg),
 		CreatedBy: p.createdBy(),
 		Timeout:   metadataTimeout(&p.cfg),

@@ -30,6 +30,8 @@ type Cluster struct {
 	offDuty    atomic.Bool            // see OffDuty
 	changes    chan struct{}          // capacity 1
 
+	conflict atomic.Pointer[addressConflict] // see AddressConflict
+
 	// registration makes Leave wait for the heartbeats in flight, which would register this broker again.
 	registration sync.RWMutex
 	left         bool // guarded by registration
@@ -85,6 +87,7 @@ func (c *Cluster) identify(ctx context.Context) error {
 		return fmt.Errorf("register broker %d: %w", c.opt.BrokerID, err)
 	}
 	c.self = Node{ID: c.opt.BrokerID, BootID: boot, Host: c.opt.Host, Port: c.opt.Port, Listeners: c.opt.Listeners}
+	c.self.OwnHosts = c.opt.OwnHosts
 	return nil
 }
 
@@ -111,7 +114,7 @@ func (c *Cluster) newBootID(ctx context.Context, nowMs int64, running uuid.UUID)
 // sendHeartbeat renews this broker's registration and updates the live brokers from the reply. It does nothing after
 // Leave.
 func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
-	if c.opt.OffDuty() {
+	if c.mustBeOffDuty() {
 		return c.stayOffDuty(ctx)
 	}
 
@@ -146,7 +149,7 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 	}
 	c.confirmStanding(ctx, requestedAt)
 	c.setNodes(requestedAt, integer(reply, 1), reply[2:])
-	c.setOffDuty(c.opt.OffDuty())
+	c.setOffDuty(c.mustBeOffDuty())
 	return nil
 }
 

@@ -79,7 +79,7 @@ func TestNodesListsOnlyLiveBrokers(t *testing.T) {
 	if err := a.Heartbeat(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if n := a.Cluster.Nodes(); len(n) != 2 || n[0].ID != 1 || n[1].ID != 2 || n[0].Host != "localhost" ||
+	if n := a.Cluster.Nodes(); len(n) != 2 || n[0].ID != 1 || n[1].ID != 2 || n[0].Host != "broker1" ||
 		n[0].Port != 9092 {
 		t.Errorf("live brokers %+v, want 1 and 2", n)
 	}

@@ -6,15 +6,17 @@ import (
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
-// OffDuty reports that this broker is not registered, because of Options.OffDuty. It still answers clients, and sends
-// them to the other brokers.
+// OffDuty reports that this broker is not registered, because of Options.OffDuty or an AddressConflict. It still
+// answers clients, and sends them to the other brokers.
 func (c *Cluster) OffDuty() bool { return c.offDuty.Load() }
+
+func (c *Cluster) mustBeOffDuty() bool { return c.opt.OffDuty() || c.AddressConflict() != nil }
 
 // watchDuty takes the broker off duty without waiting for a heartbeat, whose round trips can take many seconds on a
 // congested link. It returns when ctx ends.
 func (c *Cluster) watchDuty(ctx context.Context) {
 	for wait.Sleep(ctx, pauseTick) {
-		if c.joined.Load() && c.opt.OffDuty() && !c.OffDuty() {
+		if c.joined.Load() && c.mustBeOffDuty() && !c.OffDuty() {
 			_ = c.stayOffDuty(ctx) // The heartbeats repeat it, and report a failure.
 		}
 	}
@@ -44,9 +46,12 @@ func (c *Cluster) setOffDuty(off bool) {
 	c.mu.Unlock()
 	c.notify()
 
-	if off {
+	switch {
+	case off && c.AddressConflict() != nil:
+		c.conn.log.Info("this broker waits until no other one has its advertised address")
+	case off:
 		c.conn.log.Info("this broker leaves its partitions and groups to the others until its machine is healthy")
-	} else {
+	default:
 		c.conn.log.Info("this broker takes its partitions and groups")
 	}
 }

@@ -162,6 +162,7 @@ func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueid
 	previous, registered := c.members.beats[c.self.ID]
 	late := registered && c.opt.Now().Sub(previous.local) > (c.opt.Heartbeat+c.opt.Stale)/2
 	nodes := c.members.live(r)
+	c.checkAddresses(nodes)
 	lacksSelf := !c.handedOver && !c.OffDuty() && !slices.ContainsFunc(nodes, c.isSelf)
 	if len(nodes) == 0 || lacksSelf {
 		nodes = append(nodes, c.self)

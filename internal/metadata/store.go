@@ -22,6 +22,7 @@ type Options struct {
 	Host      string // advertised to clients, like Port
 	Port      int32
 	Listeners map[string]Endpoint
+	OwnHosts  int // how many listeners advertise a host that is known to be this machine
 	// Tables is the parent directory of new tables: korvet.storage.remote.path and the namespace, without a trailing
 	// slash. If it is empty, this process creates no tables.
 	Tables    string

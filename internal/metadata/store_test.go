@@ -25,7 +25,7 @@ func options(t testing.TB, broker int32) Options {
 		t.Fatal(problems)
 	}
 	return Options{
-		Namespace: "korvet", BrokerID: broker, Host: "localhost", Port: 9092, CreatedBy: "korvet test",
+		Namespace: "korvet", BrokerID: broker, Host: fmt.Sprint("broker", broker), Port: 9092, CreatedBy: "korvet test",
 		Timeout: 20 * time.Second, Schema: schema, Log: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	}
 }

@@ -50,6 +50,8 @@ type Node struct {
 	MaxFormat int `json:"max_format,omitempty"`
 	// Listeners are the additional listeners by name. Host and Port belong to the default one.
 	Listeners map[string]Endpoint `json:"listeners,omitempty"`
+	// OwnHosts is from Options. Versions before 0.7.0 never set it.
+	OwnHosts int `json:"own_hosts,omitempty"`
 }
 
 // The kinds of error that callers act on.

@@ -178,6 +178,8 @@ func (d diagnosis) brokers(ctx context.Context) (findings []Finding) {
 			"addresses and the built-in catalog were not checked",
 			"start one with 'korvet server' or 'systemctl start korvet'"))
 	}
+	findings = append(findings, d.membersOffDuty(slices.Concat(brokers.Live, brokers.Silent))...)
+
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	steps := append(d.kafkaSteps(brokers.Live, clusterID), d.httpSteps(brokers.Live, clusterID)...)

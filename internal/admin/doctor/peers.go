@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/health/durability"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/internal/peers/election"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
@@ -47,6 +48,18 @@ func (d diagnosis) replicated(ctx context.Context) []Finding {
 	for i := range findings {
 		if findings[i].Fix == RedisFix {
 			findings[i].Fix = primaryFix
+		}
+	}
+	return findings
+}
+
+// membersOffDuty reports the members whose brokers are not registered. Such a member may well be in sync.
+func (d diagnosis) membersOffDuty(registered []metadata.Node) (findings []Finding) {
+	for id, address := range d.Redis.Peers.Addresses() {
+		if !slices.ContainsFunc(registered, func(n metadata.Node) bool { return int(n.ID) == id }) {
+			findings = append(findings, Check{Area: "broker"}.Warn(
+				fmt.Sprintf("broker %d takes no partitions or groups", id),
+				"if the member "+address+" is in sync, read its /readyz: it may have another broker's korvet.broker.advertised-host"))
 		}
 	}
 	return findings

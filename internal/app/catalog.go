@@ -1,16 +1,12 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"net"
-	"net/url"
-	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -120,36 +116,4 @@ func (h *httpService) tier() *remote.Tier {
 		return p.tier
 	}
 	return nil
-}
-
-// vended returns the S3 settings for engines, under the property names that all of them support.
-func vended(r *config.Remote) map[string]string {
-	v := &r.Catalog.Vended
-	if !v.Enabled || !strings.HasPrefix(r.Path, "s3:") {
-		return nil
-	}
-	all := map[string]string{
-		"client.region": backend.StoreOptions(&r.S3).EffectiveRegion(context.Background()), "s3.path-style-access": "false",
-	}
-	if r.S3.PathStyle {
-		all["s3.path-style-access"] = "true"
-	}
-	if endpoint := cmp.Or(v.Endpoint, r.S3.Endpoint); endpoint != "" {
-		if u, err := url.Parse(endpoint); err == nil && u.User != nil { // never serve a password
-			u.User = nil
-			endpoint = u.String()
-		}
-		all["s3.endpoint"] = strings.TrimRight(endpoint, "/") + "/" // one engine appends the bucket without a separator
-	}
-	if r.S3.Encryption == "s3" || r.S3.Encryption == "kms" {
-		all["s3.sse.type"] = r.S3.Encryption
-	}
-	if r.S3.KMSKey != "" {
-		all["s3.sse.key"] = r.S3.KMSKey
-	}
-	if v.AccessKeyID != "" {
-		all["s3.access-key-id"], all["s3.secret-access-key"] = v.AccessKeyID, v.SecretAccessKey
-		all["s3.session-token"] = "" // one engine ignores the keys unless a token is present
-	}
-	return all
 }

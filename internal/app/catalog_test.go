@@ -31,7 +31,7 @@ func TestVendedSettingsHaveTheEffectiveRegionAndNoPassword(t *testing.T) {
 	r.Catalog.Vended.Enabled, r.S3.Endpoint = true, "http://u:secret@127.0.0.1:9000"
 	for configured, want := range map[string]string{"": "eu-west-1", "us-west-2": "us-west-2"} {
 		r.S3.Region = configured
-		if got := vended(&r); got["client.region"] != want || got["s3.endpoint"] != "http://127.0.0.1:9000/" {
+		if got := vended(&r)(t.Context()); got["client.region"] != want || got["s3.endpoint"] != "http://127.0.0.1:9000/" {
 			t.Errorf("with region %q: %v", configured, got)
 		}
 	}

@@ -83,7 +83,7 @@ func catalogSettings() []setting {
 		{name: group + "vended.enabled", def: "false", field: func(c *Config) any { return &of(c).Vended.Enabled },
 			doc: "Sends engines the S3 endpoint, region, path style and any vended keys with each table."},
 		{name: group + "vended.endpoint", field: func(c *Config) any { return &of(c).Vended.Endpoint }, check: endpoint,
-			doc: "S3 endpoint for engines. The default is `korvet.storage.remote.s3.endpoint`."},
+			doc: "S3 endpoint for engines. The default is a working one of `korvet.storage.remote.s3.endpoint`."},
 		{name: group + "vended.access-key-id",
 			field: func(c *Config) any { return &of(c).Vended.AccessKeyID }, secret: true,
 			doc: "Access key id given to engines, with its secret key. Use a read-only key, not the broker's."},

@@ -78,8 +78,9 @@ func remoteSettings() []setting {
 				"It must be the same on every broker and worker. Without it, tiered storage needs the child Redis."},
 		{name: group + "s3.region", field: func(c *Config) any { return &of(c).S3.Region },
 			doc: "Region of the bucket. The default is the AWS SDK's region, or us-east-1."},
-		{name: group + "s3.endpoint", field: func(c *Config) any { return &of(c).S3.Endpoint }, check: endpoint,
-			doc: "URL of an S3-compatible server. The default is AWS."},
+		{name: group + "s3.endpoint", field: func(c *Config) any { return &of(c).S3.Endpoint }, check: endpoints,
+			doc: "URL of an S3-compatible server, or [several URLs](storage.md#several-endpoints) of one store, " +
+				"separated by commas. The default is AWS."},
 		{name: group + "s3.path-style-access", def: "false", field: func(c *Config) any { return &of(c).S3.PathStyle },
 			doc: "Puts the bucket in the URL's path instead of its host. Most servers other than AWS need it."},
 		{name: group + "s3.access-key-id", field: func(c *Config) any { return &of(c).S3.AccessKeyID }, secret: true,
@@ -217,8 +218,22 @@ func endpoint(v any) string {
 	if text == "" {
 		return ""
 	}
-	if u, err := url.Parse(text); err != nil || !isHTTP(u) || u.User != nil || units.Trim(text) != text {
+	if u, err := url.Parse(text); err != nil || !isHTTP(u) || u.User != nil || strings.Contains(u.Host, ",") || units.Trim(text) != text {
 		return "must be http://host[:port] or https://host[:port]"
+	}
+	return ""
+}
+
+func endpoints(v any) string {
+	items := units.SplitList(v.(string))
+	if len(items) < 2 {
+		return endpoint(v)
+	}
+
+	for _, item := range items {
+		if problem := endpoint(item); problem != "" {
+			return problem
+		}
 	}
 	return ""
 }

@@ -108,13 +108,8 @@ var wrongEndpointCodes = map[string]bool{
 
 // classifyS3Check returns nil if the error is that of a working store.
 func classifyS3Check(folder string, err error) error {
-	status, code := 0, ""
-	if response, ok := errors.AsType[interface {
-		error
-		HTTPStatusCode() int
-	}](err); ok {
-		status = response.HTTPStatusCode()
-	}
+	var code string
+	status := httpStatus(err)
 	if apiErr, ok := errors.AsType[smithy.APIError](err); ok {
 		code = apiErr.ErrorCode()
 	}

@@ -25,6 +25,7 @@ type bucket struct {
 	attempts   int
 	encryption types.ServerSideEncryption
 	kmsKey     *string
+	failover   *failover // nil without several endpoints
 }
 
 // The defaults of S3's fields.
@@ -46,8 +47,9 @@ func (s S3) EffectiveRegion(ctx context.Context) string {
 	return cmp.Or(c.Region, defaultRegion)
 }
 
-func openS3(ctx context.Context, s S3) (Store, error) {
-	timeout, attempts := cmp.Or(s.Timeout, DefaultTimeout), cmp.Or(s.Attempts, DefaultAttempts)
+func openS3(ctx context.Context, location string, s S3) (Store, error) {
+	timeout := cmp.Or(s.Timeout, DefaultTimeout)
+	s.Attempts = cmp.Or(s.Attempts, DefaultAttempts)
 	httpClient := awshttp.NewBuildableClient().WithTimeout(timeout).WithTransportOptions(func(t *http.Transport) {
 		t.MaxIdleConns, t.MaxIdleConnsPerHost = 256, 256
 	})
@@ -55,14 +57,14 @@ func openS3(ctx context.Context, s S3) (Store, error) {
 		// Older servers do not know the SDK's default checksums, so use them only where S3 requires one.
 		config.WithRequestChecksumCalculation(aws.RequestChecksumCalculationWhenRequired),
 		config.WithResponseChecksumValidation(aws.ResponseChecksumValidationWhenRequired),
-		config.WithRetryer(func() aws.Retryer { return newRetryer(attempts, cmp.Or(s.Backoff, DefaultBackoff)) }),
+		config.WithRetryer(func() aws.Retryer { return newRetryer(s.Attempts, cmp.Or(s.Backoff, DefaultBackoff)) }),
 		config.WithHTTPClient(httpClient),
 	}
 	if s.Region != "" {
 		options = append(options, config.WithRegion(s.Region))
 	}
 	if s.AccessKeyID != "" {
-		static := credentials.NewStaticCredentialsProvider(s.AccessKeyID, s.SecretAccessKey, "")
+		static := credentials.NewStaticCredentialsProvider(s.AccessKeyID, s.SecretAccessKey, s.SessionToken)
 		options = append(options, config.WithCredentialsProvider(static))
 	}
 	c, err := config.LoadDefaultConfig(ctx, options...)
@@ -75,17 +77,27 @@ func openS3(ctx context.Context, s S3) (Store, error) {
 	if c.Region == "" {
 		c.Region = defaultRegion
 	}
-	client := s3.NewFromConfig(c, func(o *s3.Options) {
-		o.UsePathStyle = s.PathStyle
-		if s.Endpoint != "" {
-			o.BaseEndpoint = aws.String(s.Endpoint)
-		}
-	})
-	b := &bucket{client: client, attempts: attempts, encryption: encryptionTypes[s.Encryption]}
+	return newBucket(c, location, s), nil
+}
+
+func newBucket(c aws.Config, location string, s S3) *bucket {
+	b := &bucket{attempts: s.Attempts, encryption: encryptionTypes[s.Encryption]}
 	if s.KMSKey != "" {
 		b.kmsKey = &s.KMSKey
 	}
-	return b, nil
+
+	endpoints := s.Endpoints()
+	b.client = s3.NewFromConfig(c, func(o *s3.Options) {
+		o.UsePathStyle = s.PathStyle
+		if len(endpoints) > 0 {
+			o.BaseEndpoint = &endpoints[0]
+		}
+		if len(endpoints) > 1 {
+			b.failover = newFailover(s, func(ctx context.Context) error { return b.check(ctx, location) })
+			b.failover.install(o)
+		}
+	})
+	return b
 }
 
 var encryptionTypes = map[string]types.ServerSideEncryption{

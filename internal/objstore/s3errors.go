@@ -15,11 +15,8 @@ func wrapS3(verb, location string, err error) error {
 		return nil
 	}
 	var apiErr smithy.APIError
-	var response interface{ HTTPStatusCode() int }
-	status, code := 0, ""
-	if errors.As(err, &response) {
-		status = response.HTTPStatusCode()
-	}
+	var code string
+	status := httpStatus(err)
 	if errors.As(err, &apiErr) {
 		code = apiErr.ErrorCode()
 		text := fmt.Sprintf("the server returned %d %s: %s", status, code, apiErr.ErrorMessage())
@@ -41,6 +38,15 @@ func wrapS3(verb, location string, err error) error {
 		err = fmt.Errorf("%w: %w", ErrShort, err)
 	}
 	return fmt.Errorf("%s %s: %w", verb, location, err)
+}
+
+// httpStatus returns the status of the response that an error came with, or 0 if there was none.
+func httpStatus(err error) int {
+	var response interface{ HTTPStatusCode() int }
+	if errors.As(err, &response) {
+		return response.HTTPStatusCode()
+	}
+	return 0
 }
 
 // stableError omits the request id from the SDK's text. Callers compare texts to log a repeated failure once.

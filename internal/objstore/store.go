@@ -7,9 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // Store keeps objects under locations, which are URLs with a scheme. It is safe for concurrent use.
@@ -65,15 +69,29 @@ const maxSmall = 256 << 20
 
 // S3 configures access to an S3-compatible store. Empty fields are resolved by the AWS SDK's default chain.
 type S3 struct {
-	Region, Endpoint             string
+	Region                       string
+	Endpoint                     string // one URL, or several of the same store; see Endpoints
 	PathStyle                    bool
 	AccessKeyID, SecretAccessKey string
+	SessionToken                 string
 	Encryption                   string // "s3" or "kms"; anything else leaves it to the bucket
 	KMSKey                       string
 
 	Timeout  time.Duration // per request, which carries at most 8 MiB; 0 means DefaultTimeout
 	Attempts int           // per request; 0 means DefaultAttempts
 	Backoff  time.Duration // longest pause before a retry; 0 means DefaultBackoff
+
+	Log *slog.Logger // for changes of the endpoint in use; may be nil
+}
+
+// Endpoints returns the distinct URLs in Endpoint, the preferred one first.
+func (s S3) Endpoints() (endpoints []string) {
+	for _, endpoint := range units.SplitList(s.Endpoint) {
+		if !slices.Contains(endpoints, endpoint) {
+			endpoints = append(endpoints, endpoint)
+		}
+	}
+	return endpoints
 }
 
 // Open returns the store for a URL with the scheme file, s3, gs, abfs or abfss.
@@ -86,7 +104,7 @@ func Open(ctx context.Context, location string, s S3) (Store, error) {
 	case u.Scheme == "file" && u.Host == "" && strings.HasPrefix(u.Path, "/"):
 		return openFiles(location)
 	case u.Scheme == "s3" && u.Host != "":
-		return openS3(ctx, s)
+		return openS3(ctx, location, s)
 	case u.Scheme == "gs" && u.Host != "" && u.User == nil:
 		return openBlobs(ctx, u.Scheme, u.Host, s.Timeout)
 	case (u.Scheme == "abfs" || u.Scheme == "abfss") && u.Host != "" && u.User.Username() != "":

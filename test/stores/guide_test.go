@@ -46,13 +46,14 @@ func (s *site) setUpStore(t *testing.T) {
 
 func (m *machine) startGarage(t *testing.T) {
 	t.Helper()
-	m.start(t, m.site.garageServer)
+	m.start(t, "echo $$ > garage.pid\n"+m.site.garageServer)
 	m.await(t, "garage -c store/garage.toml status")
 }
 
-// adapt returns a guide's command or settings for a, with this machine's id and endpoint instead.
+// adapt returns a guide's command or settings for a, with this machine's id, and its endpoint first.
 func (m *machine) adapt(step string) string {
-	return strings.NewReplacer("broker.id=0", fmt.Sprint("broker.id=", m.id), "//a:3900", "//"+m.name+":3900").Replace(step)
+	own := "//" + m.name + ":3900"
+	return strings.NewReplacer("broker.id=0", fmt.Sprint("broker.id=", m.id), "//a:3900", own, own, "//a:3900").Replace(step)
 }
 
 // setUpCluster follows the guide's section "The cluster", with a small Redis. It returns the command of a's broker.

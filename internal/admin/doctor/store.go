@@ -43,10 +43,10 @@ func (c Check) Store(ctx context.Context, options objstore.S3) (objstore.Store, 
 	if local { // Check has written a file
 		return store, []Finding{c.Pass("this user can write to the directory")}
 	}
-	return store, c.probeStore(ctx, store)
+	return store, c.probeStore(ctx, store, options)
 }
 
-func (c Check) probeStore(ctx context.Context, store objstore.Store) []Finding {
+func (c Check) probeStore(ctx context.Context, store objstore.Store, options objstore.S3) []Finding {
 	folder := strings.TrimRight(c.Subject, "/") + "/korvet-doctor-" + rand.Text() + "/"
 	probe, before := folder+"probe", time.Now()
 	if err := store.Put(ctx, probe, strings.NewReader("probe")); err != nil {
@@ -56,13 +56,15 @@ func (c Check) probeStore(ctx context.Context, store objstore.Store) []Finding {
 	var modified time.Time
 	_, readErr := store.Read(ctx, probe)
 	listErr := store.List(ctx, folder, func(o objstore.Object) error { modified = o.Modified; return nil })
-	if err := errors.Join(readErr, listErr, store.Delete(ctx, []string{probe})); err != nil {
-		return []Finding{c.storeFailure(err)}
+	endpoints := checkEndpoints(ctx, options, probe)
+	deleteErr := store.Delete(ctx, []string{probe})
+	if err := errors.Join(readErr, listErr, deleteErr); err != nil {
+		return append(endpoints, c.storeFailure(err))
 	}
 	if modified.IsZero() {
 		return []Finding{c.Fail("a new object is missing from the listing", "use a store with consistent listings")}
 	}
-	return []Finding{c.Pass("an object was written, read, listed and deleted"), c.clock(modified, before, after)}
+	return append(endpoints, c.Pass("an object was written, read, listed and deleted"), c.clock(modified, before, after))
 }
 
 func (c Check) storeFailure(err error) Finding {
@@ -91,7 +93,9 @@ func (d diagnosis) store(ctx context.Context) []Finding {
 	}
 	limited, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	store, findings := check.Store(limited, backend.StoreOptions(&r.S3))
+	options := backend.StoreOptions(&r.S3)
+	store, findings := check.Store(limited, options)
+	findings = append(findings, check.singleEndpoint(options.Endpoints(), d.Redis.Peers.Addresses())...)
 	if r.Catalog.Type == "korvet" {
 		return findings
 	}

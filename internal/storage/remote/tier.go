@@ -58,6 +58,7 @@ type Tier struct {
 // Open creates the object store's client. It reads no objects.
 func Open(ctx context.Context, s Settings, r Registry, h chain.Hint, log *slog.Logger) (*Tier, error) {
 	s.Path = strings.TrimRight(s.Path, "/")
+	s.S3.Log = log
 	objects, err := objstore.Open(ctx, s.Path, s.S3)
 	if err != nil {
 		return nil, fmt.Errorf("open remote tier: %w", err)

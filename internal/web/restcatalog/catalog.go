@@ -10,7 +10,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
-	"encoding/json"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -37,8 +36,8 @@ type Settings struct {
 	CompareBytes int64
 	// CommitTimeout bounds the validation of a commit before it is written.
 	CommitTimeout time.Duration
-	// Vended is the object store configuration that is sent to engines with each table.
-	Vended map[string]string
+	// Vended returns the object store configuration that is sent to engines with a table. It may be nil.
+	Vended func(context.Context) map[string]string
 	// Committed is called after an engine has changed a table. It may be nil.
 	Committed func(metadata.Table)
 	// Access returns the rights of the caller in a request's context. Nil allows everything.
@@ -56,7 +55,6 @@ type Catalog struct {
 	tier     func() *remote.Tier
 	log      *slog.Logger
 	token    [sha256.Size]byte
-	config   []byte // Vended as JSON
 	turns    *tables.Turns
 
 	files         *tablefiles.Server // nil in the ordinary catalog
@@ -65,15 +63,8 @@ type Catalog struct {
 
 // New returns a catalog. tier returns nil until the broker has loaded its tables.
 func New(s Settings, tier func() *remote.Tier, log *slog.Logger) *Catalog {
-	if s.Vended == nil {
-		s.Vended = map[string]string{}
-	}
-	config, err := json.Marshal(s.Vended)
-	if err != nil {
-		panic("catalog: " + err.Error()) // unreachable: a map of strings always encodes
-	}
 	return &Catalog{
-		settings: s, tier: tier, log: log, token: sha256.Sum256([]byte(s.Token)), config: config,
+		settings: s, tier: tier, log: log, token: sha256.Sum256([]byte(s.Token)),
 		turns: tables.NewTurns(s.CompareBytes),
 	}
 }

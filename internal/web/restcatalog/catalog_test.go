@@ -2,6 +2,7 @@ package restcatalog
 
 import (
 	"compress/gzip"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -88,7 +89,7 @@ func TestResponsesOfEachPath(t *testing.T) {
 
 func TestLoadTableReturnsTheMetadataFileUnchanged(t *testing.T) {
 	vended := map[string]string{"s3.endpoint": "http://127.0.0.1:1/", "client.region": "us-east-1"}
-	w := newFixture(t, Settings{Vended: vended}, "events")
+	w := newFixture(t, Settings{Vended: func(context.Context) map[string]string { return vended }}, "events")
 	got := w.value(w.send("GET", events+"?snapshots=all", "", "X-Iceberg-Access-Delegation: vended-credentials"))
 	location := w.list[0].Location + "/metadata/v1.metadata.json"
 	if got["metadata-location"] != location {

@@ -67,7 +67,7 @@ func (c *Catalog) commitTable(q *call) error {
 	if err != nil {
 		return err
 	}
-	q.w.Header().Set("ETag", c.etag(s.MetadataLocation()))
+	q.w.Header().Set("ETag", etag(s.MetadataLocation(), c.vended(q)))
 	return q.write(tableBody(s.MetadataLocation(), s.Raw(), nil))
 }
 

@@ -132,13 +132,23 @@ func (c *Catalog) writeTable(q *call, entry metadata.Table, location string, raw
 		return c.writeServedTable(q, entry, location, raw)
 	}
 
-	tag := c.etag(location)
+	config := c.vended(q)
+	tag := etag(location, config)
 	q.w.Header().Set("ETag", tag)
 	if matchesETag(q.r.Header.Values("If-None-Match"), tag) {
 		q.w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	return q.write(tableBody(location, raw, c.config))
+	return q.write(tableBody(location, raw, config))
+}
+
+// vended returns Settings.Vended as JSON.
+func (c *Catalog) vended(q *call) []byte {
+	if c.settings.Vended == nil {
+		return []byte("{}")
+	}
+	config, _ := json.Marshal(c.settings.Vended(q.r.Context())) // A map of strings always encodes.
+	return config
 }
 
 func (c *Catalog) headTable(q *call) error {
@@ -169,8 +179,8 @@ func tableBody(location string, metadata, config []byte) []byte {
 }
 
 // etag identifies a loadTable response. Hashing the location is enough, because metadata files never change.
-func (c *Catalog) etag(location string) string {
-	sum := sha256.Sum256(slices.Concat([]byte(location), []byte{0}, c.config))
+func etag(location string, config []byte) string {
+	sum := sha256.Sum256(slices.Concat([]byte(location), []byte{0}, config))
 	return `W/"` + hex.EncodeToString(sum[:16]) + `"`
 }
 

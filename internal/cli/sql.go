@@ -22,6 +22,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/duckdb"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/objstore"
 )
 
 // sqlKafkaTimeout is how long requests to the Kafka port may hold a query up.
@@ -45,7 +46,8 @@ or --file, DuckDB prompts for statements or reads them from standard input. The 
 It uses the duckdb in PATH, or else the one from 'korvet duckdb install'. Without either, the broker runs the queries.
 
 For S3, DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION
-and $AWS_ENDPOINT_URL. Without keys, or for a directory that you cannot read, the broker serves the files, read-only.`,
+and $AWS_ENDPOINT_URL. Without keys, or for a directory that you cannot read, the broker serves the files, read-only.
+A DELETE prefers your own key to a vended one, and also takes it from korvet.yml.`,
 		Example: `  korvet sql 'SELECT city, count(*) FROM trips GROUP BY city'
   korvet sql --profile production --spreadsheet --file report.sql > report.csv`,
 		Args: oneQuery,
@@ -182,6 +184,7 @@ func (f *sqlFlags) runSession(ctx context.Context, e *env, session duckdb.Sessio
 
 	session.Namespace = namespace
 	session.Explain = func(table string) string { return f.explainMissing(context.WithoutCancel(ctx), e, table) }
+	session.ConfiguredStore = func(location string) objstore.S3 { return configuredStore(e, location) }
 	status, err := session.Run()
 	if err == nil && status != exitOK {
 		return childStatus(status)

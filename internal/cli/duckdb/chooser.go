@@ -2,6 +2,7 @@ package duckdb
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -19,7 +20,9 @@ import (
 type chooser struct {
 	catalog *Catalog
 	warn    func(string)
-	hasKeys func() bool // whether DuckDB may have its own access to a bucket, which can change during a session
+	// ownConfig returns the properties that replace those of a loaded table, or nil.
+	ownConfig func(ctx context.Context, name string, table loadedTable) map[string]string
+	hasKeys   func() bool // whether DuckDB may have its own access to a bucket, which can change during a session
 
 	servedDirectory, servedBucket atomic.Bool
 	warned                        sync.Once
@@ -43,10 +46,7 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 
-	var table struct {
-		Location string `json:"metadata-location"`
-		Config   map[string]string
-	}
+	var table loadedTable
 	_ = json.Unmarshal(body, &table) // DuckDB reports a malformed response.
 	name, inDirectory := strings.CutPrefix(table.Location, "file:")
 	needsKeys := !inDirectory && table.Location != "" && table.Config["s3.access-key-id"] == ""
@@ -57,7 +57,12 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 	case needsKeys && !c.hasKeys():
 		return c.loadFromBucket(r, response)
 	}
-	return response, nil
+
+	properties := c.ownConfig(r.Context(), path.Base(r.URL.Path), table)
+	if properties == nil {
+		return response, nil
+	}
+	return response, replaceConfig(response, body, properties)
 }
 
 // loadFromBucket keeps the ordinary catalog's response if the broker does not serve the table, because the bucket may

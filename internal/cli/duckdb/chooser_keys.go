@@ -11,8 +11,9 @@ import (
 )
 
 var (
+	createsSecret = regexp.MustCompile(`(?i)\bCREATE\s+(\w+\s+){0,3}SECRET\b`)
 	// setsKeys matches the statements and commands that can give DuckDB the keys of a store.
-	setsKeys = regexp.MustCompile(`(?im)\bCREATE\s+(\w+\s+){0,3}SECRET\b|^\s*\.read\b|` +
+	setsKeys = regexp.MustCompile(createsSecret.String() + `|(?m)^\s*\.read\b|` +
 		`\b(s3_access_key_id|secret_directory|load_aws_credentials|azure_(storage|account|credential)\w+)\b`)
 	// writes matches the statements that change a table, which a store without authentication allows without keys.
 	writes = regexp.MustCompile(`(?i)\b(DELETE\s+FROM|MERGE\s+INTO|UPDATE\s+\S+\s+SET|(ALTER|TRUNCATE)\s+\S)`)
@@ -27,18 +28,26 @@ func (s *Session) usesBucketItself(sent *transcript) bool {
 		[]string{"AWS_ACCESS_KEY_ID", "AZURE_STORAGE_CONNECTION_STRING"},
 		func(name string) bool { return s.variable(name) != "" })
 
+	_, complete := sent.script()
+	unknownScript := !complete && !s.Prompts()
+	return hasVariable || unknownScript || s.hasSecrets(sent, setsKeys) || sent.matches(writes)
+}
+
+// hasSecrets reports whether DuckDB has a persistent secret, or runs a statement that matches a pattern.
+func (s *Session) hasSecrets(sent *transcript, pattern *regexp.Regexp) bool {
 	// A missing folder or file holds no keys.
 	stored, _ := os.ReadDir(filepath.Join(s.variable("HOME"), ".duckdb", "stored_secrets"))
 	startup, _ := os.ReadFile(filepath.Join(s.variable("HOME"), ".duckdbrc"))
-	hasSaved := len(stored) > 0 || setsKeys.Match(startup)
-
-	_, complete := sent.script()
-	unknownScript := !complete && !s.Prompts()
-	return hasVariable || hasSaved || unknownScript || sent.matches(setsKeys) || sent.matches(writes)
+	return len(stored) > 0 || pattern.Match(startup) || sent.matches(pattern)
 }
 
 // adviseOnKeys names the way around a bucket that has refused DuckDB.
-func (s *Session) adviseOnKeys(printed []byte) {
+func (s *Session) adviseOnKeys(printed []byte, keys *writeKeys) {
+	if advice := keys.advice(printed); advice != "" {
+		s.Warn(advice)
+		return
+	}
+
 	wasServed := strings.Contains(string(printed), endpoint.Files)
 	if refusedByBucket.Match(printed) && !wasServed {
 		s.Warn("the bucket has refused DuckDB: give it keys for that bucket, or read through the broker with --catalog " +

@@ -60,6 +60,7 @@ func TestRemoteCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
 			},
 		}
 		transport := &chooser{catalog: catalog, warn: func(string) { events = append(events, "warning") }}
+		transport.ownConfig = func(context.Context, string, loadedTable) map[string]string { return nil }
 		transport.hasKeys = func() bool { return strings.HasPrefix(c.location, "s3://own") }
 
 		for range 2 {

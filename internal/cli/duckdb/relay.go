@@ -40,7 +40,7 @@ type relay struct {
 // startRelay calls warn with the cause of each response that DuckDB reports only by its status, and with what
 // explain says about a missing table and tables says about a loaded one.
 func startRelay(
-	c *Catalog, warn func(string), explain func(table string) string, tables *hints.Tables, hasKeys func() bool,
+	c *Catalog, warn func(string), explain func(table string) string, tables *hints.Tables, keys *writeKeys,
 ) (*relay, error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
 	if err != nil {
@@ -53,7 +53,7 @@ func startRelay(
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
 	mux := http.NewServeMux()
-	mux.Handle("/", r.requireToken(r.catalogProxy(c, hasKeys, quiet)))
+	mux.Handle("/", r.requireToken(r.catalogProxy(c, keys, quiet)))
 	mux.Handle(endpoint.Files, requireSignature(r.fileProxy(c, quiet)))
 
 	r.server = &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute, ErrorLog: quiet}
@@ -61,9 +61,10 @@ func startRelay(
 	return r, nil
 }
 
-func (r *relay) catalogProxy(c *Catalog, hasKeys func() bool, errorLog *log.Logger) http.Handler {
+func (r *relay) catalogProxy(c *Catalog, keys *writeKeys, errorLog *log.Logger) http.Handler {
+	hasKeys := func() bool { return keys.session.usesBucketItself(keys.sent) }
 	return &httputil.ReverseProxy{
-		Transport: &chooser{catalog: c, warn: r.report, hasKeys: hasKeys},
+		Transport: &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose},
 		ErrorLog:  errorLog,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			r.used.Store(true)

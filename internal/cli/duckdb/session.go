@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/query/hints"
 	"github.com/korvet-io/korvet/internal/query/install"
 )
@@ -50,13 +51,15 @@ type Session struct {
 	// Explain returns a warning about a name that the catalog has no table for, or "". DuckDB also asks the catalog for
 	// the names of files and of its own views.
 	Explain func(table string) string
+	// ConfiguredStore returns the store in the user's korvet settings if it holds a location, or else the zero value.
+	ConfiguredStore func(location string) objstore.S3
 }
 
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
 func (s *Session) Run() (status int, _ error) {
 	sent := &transcript{text: []byte(s.Query), partial: s.Prompts()}
-	hasKeys := func() bool { return s.usesBucketItself(sent) }
-	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, &hints.Tables{Script: sent.script}, hasKeys)
+	keys := &writeKeys{session: s, sent: sent}
+	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, &hints.Tables{Script: sent.script}, keys)
 	if err != nil {
 		return 0, err
 	}
@@ -82,11 +85,11 @@ func (s *Session) Run() (status int, _ error) {
 	cmd.Args = append(cmd.Args, s.arguments(proxyLogin+setup)...)
 	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.token}) // A variable's last value counts.
 	cmd.WaitDelay = exitPatience
-	return s.runCommand(cmd, relay, sent)
+	return s.runCommand(cmd, relay, sent, keys)
 }
 
 // runCommand connects DuckDB's input and output, runs it, and explains a failure.
-func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript) (int, error) {
+func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript, keys *writeKeys) (int, error) {
 	cmd.Stdout, cmd.Stderr = s.Out, s.Err
 	sheet := &sheetWriter{out: s.Out, terminal: s.OutIsTerminal}
 	if s.Format == Spreadsheet {
@@ -115,7 +118,7 @@ func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript) (int
 		s.adviseOnInstallation()
 	case status != 0:
 		s.adviseOnQuotes(printed.text, sent)
-		s.adviseOnKeys(printed.text)
+		s.adviseOnKeys(printed.text, keys)
 		s.adviseOnStatements(printed.text)
 	}
 	return status, err

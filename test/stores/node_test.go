@@ -24,7 +24,8 @@ func TestTheClusterOutlivesAGarageThatHangs(t *testing.T) {
 func TestTheClusterOutlivesAGarageThatTheWatchdogEnds(t *testing.T) {
 	outliveGarage(t, func(s *site) {
 		s.addScript(t, "systemctl", "#!/bin/sh\nkill -s $3 $(cat $4.pid)\n")
-		s.a.write(t, "watchdog", section(t, storeGuide, "Before production").Next(t, "systemctl kill -s"))
+		steps := section(t, storeGuide, "Before production")
+		s.a.write(t, "watchdog", steps.Next(t, "systemctl kill -s"))
 		s.a.start(t, "sh watchdog")
 
 		s.a.run(t, "kill -STOP $(cat garage.pid)")

@@ -60,12 +60,13 @@ func (f *recoverFlags) run(ctx context.Context, e *env) error {
 
 	defer e.startProgress("recovering topics from their tables").stop()
 	options := direct.RecoverOptions{Version: version(), DryRun: f.dryRun, Backup: f.backup, Out: e.err}
-	plan, err := direct.Recover(ctx, c, options)
+	plan, damaged, err := direct.Recover(ctx, c, options)
 	failed := err != nil && !errors.Is(err, recovery.ErrRefused)
 	if plan == nil || failed {
-		return err
+		return errors.Join(err, unrepaired(damaged))
 	}
-	out := recovered{Plan: plan, DryRun: f.dryRun, Done: err == nil && !f.dryRun}
+	out := recovered{Plan: plan, DryRun: f.dryRun, Done: err == nil && !f.dryRun, Damaged: damaged}
+	err = errors.Join(err, unrepaired(damaged))
 	if f.json {
 		return errors.Join(err, printJSON(e.out, out))
 	}

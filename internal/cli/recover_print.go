@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/health/tablerepair"
 	"github.com/korvet-io/korvet/internal/recovery"
 	"github.com/korvet-io/korvet/internal/recovery/backup"
 )
@@ -17,6 +18,8 @@ type recovered struct {
 	*recovery.Plan
 	DryRun bool `json:"dry_run"`
 	Done   bool `json:"done"`
+	// Damaged has the tables that need korvet tables repair.
+	Damaged []*tablerepair.Report `json:"damaged,omitempty"`
 }
 
 func (r *recovered) print(out io.Writer) error {
@@ -39,6 +42,7 @@ func (r *recovered) print(out io.Writer) error {
 		fmt.Fprintln(out, "not restored:", what)
 	}
 	r.printSuspended(out)
+	printRepairs(out, r.Damaged)
 	what := "not done"
 	switch {
 	case r.Done:

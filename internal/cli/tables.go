@@ -25,14 +25,14 @@ type tablesFlags struct {
 
 func newTables(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "tables list|describe|misfits|verify|erase|move",
+		Use:     "tables list|describe|misfits|verify|repair|erase|move",
 		Aliases: []string{"table"},
-		Short:   "List, describe, verify, rewrite and move Iceberg tables, and erase deleted rows",
+		Short:   "List, describe, verify, repair, rewrite and move Iceberg tables, and erase deleted rows",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesMisfits(e),
-		newTablesVerify(e), newTablesRewrite(e), newTablesErase(e), newTablesMove(e))
+		newTablesVerify(e), newTablesRepair(e), newTablesRewrite(e), newTablesErase(e), newTablesMove(e))
 	return cmd
 }
 
@@ -194,7 +194,8 @@ func (f *tablesFlags) verify(ctx context.Context, e *env, s *inspect.Source, nam
 		return err
 	}
 	if problems > 0 {
-		return fmt.Errorf("found %s: see the report, and restore damaged or missing files from a backup",
+		return fmt.Errorf("found %s: see the report, and restore damaged or missing files from a backup, "+
+			"or run 'korvet tables repair'",
 			count(problems, "problem"))
 	}
 	return nil

@@ -35,6 +35,7 @@ func Inspector(
 	if redis {
 		s.Metadata = o.Metadata(version)
 		s.Messages = o.Messages
+		s.Repair = o.TableRepair(version)
 		s.StaleReason = o.staleReason
 		s.Columns = inspect.ColumnRules{
 			Settings: settings, Schemas: o.Schemas(), Limits: jsoncolumns.Limits(c.Storage.Remote.JSON),

@@ -45,14 +45,18 @@ func (s *Storage) OpenTable(ctx context.Context, name, version string) (*Table, 
 			"and a topic gets one with remote.storage.enable=true", name)
 	}
 
+	return &Table{Table: s.openEntry(entry, restorer.Hint(s.cfg.Redis.Timeout)), Topic: topic, allTopics: topics}, nil
+}
+
+func (s *Storage) openEntry(entry metadata.Table, hint chain.Hint) *tables.Table {
 	c := &chain.Chain{
-		Store: objstore.Exclusive(s.Store, slog.New(slog.DiscardHandler)), Hint: restorer.Hint(s.cfg.Redis.Timeout),
-		Location: entry.Location, TopicID: topic.ID.String(), Now: time.Now,
+		Store: objstore.Exclusive(s.Store, slog.New(slog.DiscardHandler)), Hint: hint,
+		Location: entry.Location, TopicID: entry.TopicID.String(), Now: time.Now,
 	}
 	if s.Settings.Catalog != nil {
 		c.Catalog = s.Settings.Catalog(s.cfg.Namespace, entry.Name)
 	}
-	return &Table{Table: tables.Open(c), Topic: topic, allTopics: topics}, nil
+	return tables.Open(c)
 }
 
 // findTable prefers a topic's name to a table's, which may be the same for another topic.

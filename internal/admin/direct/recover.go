@@ -4,11 +4,14 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/health/tablerepair"
 	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
 // RecoverySource describes the store to package recovery.
@@ -29,34 +32,58 @@ type RecoverOptions struct {
 	Out     io.Writer // as in datadir.Options
 }
 
-// Recover reads the tables and the backup and compares them with Redis. Unless it is a dry run, it then restores what
-// Redis lost. With recovery.ErrRefused it still returns the complete plan.
-func Recover(ctx context.Context, c *config.Config, o RecoverOptions) (*recovery.Plan, error) {
+// openWithChild opens the storage of an installation whose broker may be stopped, and with it its child Redis.
+func openWithChild(ctx context.Context, c *config.Config, dryRun bool, out io.Writer) (_ *Storage, closeAll func(), err error) {
+	var child *redisproc.Process
+	quiet := slog.New(slog.DiscardHandler)
 	mayUseChild := c.Redis.URI == "" && !c.Redis.Peers.Enabled()
-	if c.Storage.Remote.Path != "" && mayUseChild { // a broker that refuses to start stops its child Redis
+	if c.Storage.Remote.Path != "" && mayUseChild {
 		c = new(*c) // ChooseRedis changes the settings
-		quiet := slog.New(slog.DiscardHandler)
 		childLog := func() *slog.Logger { return quiet }
-		child, err := datadir.ChooseRedis(ctx, c, datadir.Options{Log: quiet, ChildLog: childLog, Out: o.Out})
+		child, err = datadir.ChooseRedis(ctx, c, datadir.Options{Log: quiet, ChildLog: childLog, Out: out})
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		defer datadir.StopChild(child, quiet)
 	}
+
 	s, err := OpenStorage(ctx, c)
 	if err != nil {
-		return nil, err
+		datadir.StopChild(child, quiet)
+		return nil, nil, err
 	}
-	defer s.Close()
+	closeAll = func() {
+		s.Close()
+		datadir.StopChild(child, quiet)
+	}
 
 	follow := s.Follower().Follow
-	if o.DryRun {
+	if dryRun {
 		follow = s.Follower().Check
 	}
 	if err := follow(ctx); err != nil {
-		return nil, err
+		closeAll()
+		return nil, nil, err
 	}
+	return s, closeAll, nil
+}
 
+// Recover reads the tables and the backup and compares them with Redis. Unless it is a dry run, it then restores what
+// Redis lost. With recovery.ErrRefused it still returns the complete plan. It also reports the tables that lack records,
+// which a recovery cannot bring back.
+func Recover(ctx context.Context, c *config.Config, o RecoverOptions) (*recovery.Plan, []*tablerepair.Report, error) {
+	s, closeAll, err := openWithChild(ctx, c, o.DryRun, o.Out)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer closeAll()
+
+	plan, err := s.recoverRedis(ctx, o)
+	reports, _ := s.TableRepair(o.Version).Check(ctx) // a failed check must not fail a finished recovery
+	return plan, slices.DeleteFunc(reports, func(r *tablerepair.Report) bool { return !r.Damaged() }), err
+}
+
+func (s *Storage) recoverRedis(ctx context.Context, o RecoverOptions) (_ *recovery.Plan, err error) {
+	c := s.cfg
 	source := s.RecoverySource()
 	source.Backup = o.Backup
 	source.Schema, err = backend.TopicSchema(c)

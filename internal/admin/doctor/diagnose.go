@@ -64,6 +64,7 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.missingStore,
 		d.opened(openRedis, d.capacity),
 		d.opened(openRedis, d.tables),
+		d.opened(direct.OpenStorage, d.lostRecords),
 		d.ignoredSnapshot,
 		d.opened(direct.OpenMetadata, d.recovery),
 		d.damagedEnds,

@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/health/freshness"
+	"github.com/korvet-io/korvet/internal/health/tablerepair"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/kafka/historywire"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -36,6 +37,8 @@ type Source struct {
 	StaleReason func(ctx context.Context, topic string) (*freshness.Reason, error)
 	// Hides reports whether a topic's tables are left out. It may be nil.
 	Hides func(topic string) bool
+	// Repair lets Verify find what the store lacks. It is nil without Redis.
+	Repair *tablerepair.Cluster
 	// Columns is needed only by Misfits.
 	Columns ColumnRules
 }
@@ -124,8 +127,9 @@ func (s *Source) Tables(ctx context.Context, wanted func(table, topic string) bo
 		delete(known.byLocation, f.Location)
 		if registered {
 			f.Name = entry.Name
+			f.Topic = cmp.Or(f.Topic, entry.Topic)
 		}
-		if wanted(f.Name, f.Topic) && !s.hides(cmp.Or(f.Topic, entry.Topic)) {
+		if wanted(f.Name, f.Topic) && !s.hides(f.Topic) {
 			list = append(list, s.table(ctx, f, known, registered))
 		}
 		return nil

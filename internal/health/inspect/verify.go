@@ -9,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/record/offsetset"
 )
 
 // Report is the result of verifying one table.
@@ -59,6 +60,7 @@ const (
 	CauseEither  = "deleted by an engine, or not in the log when it was copied"
 	CauseMissing = "missing: the log has records there"
 	CauseUnknown = "unknown: no snapshot is left that tells"
+	CauseLost    = "lost from the store, and given up by a repair"
 	// CauseTransaction is a hole between two files of a table with transactions, at offsets that Redis no longer has.
 	CauseTransaction = "presumably transaction markers or aborted records"
 )
@@ -79,6 +81,9 @@ func (s *Source) Verify(ctx context.Context, t *Table, progress Progress) (*Repo
 	}
 	if t.Problem != "" {
 		r.problem(Problem{Partition: -1, Offset: -1, What: t.Problem})
+	}
+	if err := s.addDamage(ctx, t, r); err != nil {
+		return r, err
 	}
 	if t.files == nil {
 		return r, nil
@@ -137,13 +142,15 @@ type verification struct {
 	hasExternalDeletes bool
 	progress           Progress
 
-	log  *logReader // nil if Redis and the table have no offsets in common
-	next int64      // the next expected offset
+	log  *logReader    // nil if Redis and the table have no offsets in common
+	lost offsetset.Set // given up by a repair
+	next int64         // the next expected offset
 }
 
 func (v *verification) run(ctx context.Context) error {
 	files := v.table.files.Data[v.part.Partition]
 	v.next = v.firstOffset(files)
+	v.lost = v.table.found.State.Lost(v.part.Partition)
 	if l := v.part.Log; l != nil {
 		if l.Problem != "" {
 			v.problem("", -1, l.Problem)
@@ -314,9 +321,9 @@ func (o object) ReadRange(ctx context.Context, p []byte, off int64) error {
 	return o.store.ReadRange(ctx, o.location, p, off)
 }
 
-// skipTo records that the table has no rows from the next expected offset up to to. If Redis has records there that no
-// engine deleted, they are reported as missing. Any other hole is reported only if listed is true.
-func (v *verification) skipTo(ctx context.Context, to int64, cause string, listed bool) error {
+// skipAbsent records that the table has no rows from the next expected offset up to to. If Redis has records there that
+// no engine deleted, they are reported as missing. Any other hole is reported only if listed is true.
+func (v *verification) skipAbsent(ctx context.Context, to int64, cause string, listed bool) error {
 	if err := v.skipCompacted(ctx, to); err != nil || v.next >= to {
 		return err
 	}

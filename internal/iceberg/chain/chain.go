@@ -206,21 +206,15 @@ func (c *Chain) readHintFile(ctx context.Context) int64 {
 func (c *Chain) readListed(ctx context.Context) (*Version, error) {
 	deleted := map[int64]bool{}
 	for {
-		var numbers []int64
-		err := c.Store.List(ctx, c.folder(), func(o objstore.Object) error {
-			if n, ok := c.numberOf(o.Location); ok && !deleted[n] {
-				numbers = append(numbers, n)
-			}
-			return nil
-		})
+		numbers, err := c.listNumbers(ctx)
 		if err != nil {
 			return nil, err
 		}
+		numbers = slices.DeleteFunc(numbers, func(n int64) bool { return deleted[n] })
 		if len(numbers) == 0 {
 			return nil, ErrNoTable
 		}
 
-		slices.Sort(numbers)
 		for _, n := range slices.Backward(numbers) {
 			newest, err := c.readNewest(ctx, n)
 			if !errors.Is(err, objstore.ErrNotFound) {

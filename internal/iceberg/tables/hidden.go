@@ -172,7 +172,7 @@ func (n *references) addHidden(location string, others *references) error {
 	}
 	h, err := parseHidden(raw)
 	if err != nil {
-		return fmt.Errorf("read hidden files: %w: %s: %w", chain.ErrCorrupt, location, err)
+		return n.unlessMissing(fmt.Errorf("read hidden files: %w: %s: %w", chain.ErrCorrupt, location, err))
 	}
 	for _, files := range []*Files{h.Tombstones, h.Recent} {
 		for location := range files.locations() {

@@ -79,6 +79,9 @@ func (c *cleaner) reclaim(ctx context.Context, fence int64) (r Reclaimed, err er
 	}
 	for _, p := range old {
 		v, err := c.chain.At(ctx, p.Location)
+		if errors.Is(err, chain.ErrCorrupt) && p.Number < historyStart(s.version) { // a repair has replaced it
+			continue
+		}
 		if err != nil {
 			return r, err
 		}

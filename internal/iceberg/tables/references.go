@@ -2,7 +2,6 @@ package tables
 
 import (
 	"context"
-	"errors"
 	"path"
 	"strings"
 
@@ -22,7 +21,7 @@ type references struct {
 	manifests map[string]iceberg.ManifestFile
 	files     map[string]bool // data and delete files of the manifests read so far
 	read      map[string]bool // the manifests read so far
-	lenient   bool            // treat a missing manifest or manifest list as empty
+	lenient   bool            // treat a missing or damaged manifest or manifest list as empty
 }
 
 func (c *cleaner) newReferences(ctx context.Context, lenient bool) *references {
@@ -49,7 +48,7 @@ func (n *references) add(m table.Metadata, others *references) error {
 		}
 		n.lists[list] = true
 		manifests, err := readList(n.io, &s)
-		if n.lenient && errors.Is(err, objstore.ErrNotFound) {
+		if n.lenient && IsDamage(err) {
 			continue
 		}
 		if err != nil {
@@ -68,9 +67,9 @@ func (n *references) add(m table.Metadata, others *references) error {
 	return n.addHidden(m.Properties()[hiddenProperty], others)
 }
 
-// unlessMissing returns an error, or nil if it is about a missing file and the set is lenient.
+// unlessMissing returns an error, or nil if it is about a missing or damaged file and the set is lenient.
 func (n *references) unlessMissing(err error) error {
-	if n.lenient && errors.Is(err, objstore.ErrNotFound) {
+	if n.lenient && IsDamage(err) {
 		return nil
 	}
 	return err

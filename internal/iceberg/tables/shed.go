@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -100,7 +101,14 @@ func (c *cleaner) spareBytes(ctx context.Context, s *State) (bytes int64, _ erro
 func (c *cleaner) cutHistory(ctx context.Context, base *State) (*State, error) {
 	m := base.version.Metadata
 	refs, updates := expireRefs(m, c.chain.Now())
-	keep := heads(refs)
+	updates = append(updates, removeSnapshotsExcept(m, heads(refs))...)
+	properties := base.checkedProperties()
+	properties[historyProperty] = strconv.FormatInt(base.Version()+1, 10)
+	return c.committer.change(ctx, base, append(updates, table.NewSetPropertiesUpdate(properties)))
+}
+
+// removeSnapshotsExcept returns the updates that remove the other snapshots and their statistics.
+func removeSnapshotsExcept(m table.Metadata, keep map[int64]bool) (updates []table.Update) {
 	var ids []int64
 	for _, s := range m.Snapshots() {
 		if !keep[s.SnapshotID] {
@@ -115,9 +123,7 @@ func (c *cleaner) cutHistory(ctx context.Context, base *State) (*State, error) {
 			updates = append(updates, table.NewRemoveStatisticsUpdate(s.SnapshotID))
 		}
 	}
-	properties := base.checkedProperties()
-	properties[historyProperty] = strconv.FormatInt(base.Version()+1, 10)
-	return c.committer.change(ctx, base, append(updates, table.NewSetPropertiesUpdate(properties)))
+	return updates
 }
 
 // deleteEarlier deletes the files that only the past versions from a number on refer to.
@@ -131,6 +137,9 @@ func (c *cleaner) deleteEarlier(ctx context.Context, s *State, past []chain.Past
 			continue
 		}
 		v, err := c.chain.At(ctx, p.Location)
+		if errors.Is(err, chain.ErrCorrupt) && p.Number < historyStart(s.version) { // a repair has replaced it
+			continue
+		}
 		if err != nil {
 			return 0, err
 		}

@@ -224,8 +224,11 @@ func (l *leadership) awaitRemote(err error, now time.Duration) {
 		if errors.Is(err, errTableUnchecked) {
 			cause = "the partition is compacted in its table"
 		}
-		l.logger.Error(cause+", and the remote tier does not respond: the partition is unavailable until it does",
-			"error", err)
+		outcome := "the remote tier does not respond: the partition is unavailable until it does"
+		if errors.Is(err, ErrRemote) {
+			outcome = "its table cannot be read: the partition is unavailable until it can"
+		}
+		l.logger.Error(cause+", and "+outcome, "error", err)
 	}
 	l.logLost, l.wanted = true, true
 	l.refuseUntil(now+l.env.RemoteRetry, err)

@@ -26,6 +26,8 @@ type Remote interface {
 	// Describe reads the current end offset and leader epochs of a partition in the remote tier. It returns nil if the
 	// topic has no table.
 	Describe(ctx context.Context, p Ref) (*redisstream.RemoteLog, error)
+	// CheckFiles returns an error unless the store has the table's files for the offsets in [from, end).
+	CheckFiles(ctx context.Context, p Ref, from, end int64) error
 	// Version identifies the table version that a Read up to end would use now, and never waits. A later version gets
 	// a new number. ok is false if a Read would have to load one first.
 	Version(p Ref, end int64) (version int64, ok bool)

@@ -76,6 +76,8 @@ func (f *fakeRemote) MaxTimestamp(
 
 func (f *fakeRemote) Version(partition.Ref, int64) (int64, bool) { return f.version.Load(), true }
 
+func (f *fakeRemote) CheckFiles(context.Context, partition.Ref, int64, int64) error { return nil }
+
 func (f *fakeRemote) Describe(context.Context, partition.Ref) (*redisstream.RemoteLog, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

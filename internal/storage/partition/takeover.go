@@ -16,6 +16,8 @@ const (
 	// lostLogWait is the minimum timeout for the remote tier once Redis is known to have lost the log, since the
 	// partition is unavailable without its response.
 	lostLogWait = 2 * time.Second
+	// filesWait bounds the check of a table's files, which may have to list a large folder.
+	filesWait = time.Minute
 	// loadAttempts bounds how often loading starts over because a segment was sealed meanwhile.
 	loadAttempts = 3
 )
@@ -94,6 +96,7 @@ func (t *takeover) askRemoteAndFence() {
 		return
 	}
 	t.request.Remote = held
+	t.request.DoubtFiles = true
 	t.request.RemoteChecked = err == nil
 	t.remoteErr = err
 	remoteKnowsLog := held != nil && (held.End > 0 || len(held.Epochs) > 0)
@@ -101,6 +104,26 @@ func (t *takeover) askRemoteAndFence() {
 	if remoteKnowsLog || remoteMayKnowLog {
 		t.request.NewEpoch = true // an epoch that the remote tier knows must not be reused for other records
 	}
+	t.fence()
+}
+
+// checkFilesAndFence fences a log that is shorter than its table, which makes Redis drop its records. If a file copy has
+// left the table without their files, Redis has the only copy, and the partition waits for a repair.
+func (t *takeover) checkFilesAndFence() {
+	ctx, cancel := context.WithTimeout(context.Background(), filesWait)
+	defer cancel()
+
+	status, err := t.env.localStore.ReadStatus(ctx, t.keys)
+	end := redisstream.EndOffset(status.LastSeq)
+	if err == nil && status.LocalStart < end {
+		err = t.env.remote.CheckFiles(ctx, t.ref, status.LocalStart, end)
+	}
+	if err != nil {
+		t.partition.onFenceFailed(fmt.Errorf("%w: %w: %w", ErrRemoteUnavailable, redisstream.ErrLogLost, err))
+		return
+	}
+
+	t.request.DoubtFiles = false
 	t.fence()
 }
 
@@ -135,6 +158,10 @@ func (t *takeover) onReply(f redisstream.FenceResult, err error) {
 	switch {
 	case err == nil:
 		t.accept(f)
+	case errors.Is(err, redisstream.ErrFilesUnchecked):
+		t.expectReply(nil)
+		t.env.takeovers.release(t.conn)
+		go t.checkFilesAndFence()
 	case !errors.Is(err, redisstream.ErrLogLost):
 		t.finish(err)
 	case t.env.remote == nil:

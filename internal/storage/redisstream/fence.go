@@ -41,6 +41,8 @@ type FenceRequest struct {
 	Tiered bool
 	// RemoteChecked means that Remote is up to date.
 	RemoteChecked bool
+	// DoubtFiles makes the fence fail with ErrFilesUnchecked instead of continuing the log at Remote's end.
+	DoubtFiles bool
 	// MinEnd is an offset that the caller knows the log to have reached.
 	MinEnd int64
 	// Layout is the highest layout that will be appended under this fence, which marks the partition for it.
@@ -132,6 +134,9 @@ var (
 	// ErrLogLost means that Redis lost the log or its end. The caller must check the remote tier, which may have the
 	// records, and then fence again.
 	ErrLogLost = errors.New("redis lost the log or its end")
+	// ErrFilesUnchecked means that the log would continue at the remote tier's end, and so give up its records in Redis.
+	// The caller must check that the store has them, and then fence again.
+	ErrFilesUnchecked = errors.New("the remote tier's files are not checked")
 )
 
 // Fence fences a partition. No append that was sent earlier, on any connection, can land afterwards. done is called
@@ -194,6 +199,9 @@ func fenceWithRetries(c redisio.Conn, keys Keys, q FenceRequest, tries int, done
 		}
 		if !q.Remote.Extends(log.Epochs, end) {
 			attempt.Remote = nil
+		} else if q.DoubtFiles && end > 0 {
+			done(FenceResult{}, ErrFilesUnchecked)
+			return
 		}
 		k := []string{
 			keys.Stream, keys.Leader, keys.State(oldToken), keys.State(q.Token), keys.Epochs, keys.Segments,

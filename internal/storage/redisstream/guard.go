@@ -19,6 +19,21 @@ type Claim struct {
 	Fence   int64
 }
 
+// CurrentClaim returns the claim of the last worker that changed a partition. With it, a command can make a change
+// without fencing that worker.
+func (s *Store) CurrentClaim(ctx context.Context, keys Keys, topicID string) (Claim, error) {
+	var reply [1]resp.Value
+	if err := s.ReadAll(ctx, resp.AppendCommand(nil, "HGET", keys.Segments, "fence"), reply[:]); err != nil {
+		return Claim{}, err
+	}
+	if err := reply[0].Err(); err != nil || reply[0].Str == "" {
+		return Claim{TopicID: topicID}, err
+	}
+
+	fence, err := strconv.ParseInt(reply[0].Str, 10, 64)
+	return Claim{TopicID: topicID, Fence: fence}, err
+}
+
 // NewGuardedScript returns a script for RunGuarded. It starts with scripts/guard.lua, which checks the Claim and takes
 // the first three keys and the first two arguments.
 func NewGuardedScript(lua string) redisio.Script { return redisio.NewScript(guardLua + lua) }

@@ -90,6 +90,29 @@ func (r *Reader) Describe(ctx context.Context, ref partition.Ref) (*redisstream.
 	return &redisstream.RemoteLog{Start: s.Starts[p], End: s.Ends[p], Epochs: s.Epochs[p]}, nil
 }
 
+// CheckFiles implements partition.Remote.
+func (r *Reader) CheckFiles(ctx context.Context, ref partition.Ref, from, end int64) error {
+	x, err := r.index(ref.ID)
+	if err != nil {
+		return r.failed(ref, err)
+	}
+	state, err := x.table.State(ctx)
+	if err != nil {
+		return r.failed(ref, err)
+	}
+
+	faults, err := x.table.Faults(ctx, state, map[int32]int64{ref.Partition: from})
+	for _, f := range faults {
+		if len(f.Offsets.Within(from, end)) > 0 {
+			return fmt.Errorf("%w: %s: run 'korvet tables repair'", partition.ErrRemote, f)
+		}
+	}
+	if err != nil {
+		return r.failed(ref, err)
+	}
+	return nil
+}
+
 // Expire drops a table's cached snapshot, so that the next read loads a new one.
 func (r *Reader) Expire(location string) {
 	r.mu.Lock()

@@ -58,6 +58,8 @@ type Table interface {
 	Follow(ctx context.Context, base *tables.State, topic tables.TopicSettings) (*tables.State, error)
 	// Files lists the files of a state.
 	Files(ctx context.Context, s *tables.State) (*tables.Files, error)
+	// Faults returns the missing or damaged files of some partitions, each from an offset on.
+	Faults(ctx context.Context, s *tables.State, from map[int32]int64) ([]tables.Fault, error)
 	// Widen backfills a small table and the files that are about to be appended; a nil state means that it did not.
 	Widen(
 		ctx context.Context, base *tables.State, fence int64, set *jsoncolumns.Set, incoming []tables.Added,

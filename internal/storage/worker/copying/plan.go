@@ -3,6 +3,7 @@ package copying
 import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/offsetset"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/stored"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
@@ -14,7 +15,8 @@ import (
 type copyPlan struct {
 	from     int64
 	segments []redisstream.Segment
-	spill    *spill // resolves references; may be nil
+	spill    *spill        // resolves references; may be nil
+	lost     offsetset.Set // references that a repair has given up
 }
 
 // end returns the offset after the last one to copy.

@@ -34,13 +34,17 @@ func (c *Copier) prepare(ctx context.Context, j *Job) (*round, error) {
 	if err != nil {
 		return nil, err
 	}
+	damaged, err := c.markVerified(ctx, j, table, state)
+	if err != nil {
+		return nil, err
+	}
 	mismatched, err := c.recordTieredEnds(ctx, j, table, state)
 	if err != nil {
 		return nil, err
 	}
-	c.notifyVerified(j, !wasVerified && rewound == nil)
+	c.notifyVerified(j, !wasVerified && rewound == nil && damaged == nil)
 	r, err := c.planRound(ctx, j, table, state)
-	return r, errors.Join(rewound, mismatched, err)
+	return r, errors.Join(rewound, damaged, mismatched, err)
 }
 
 // needsRound refreshes the job's partitions and reports whether there is anything to copy, record or compare. It makes
@@ -104,8 +108,11 @@ func (c *Copier) loadTable(ctx context.Context, j *Job) (Table, *tables.State, e
 func readOrCreate(ctx context.Context, j *Job, table Table) (*tables.State, error) {
 	state, err := table.State(ctx)
 	copiedBefore := slices.ContainsFunc(j.Targets, func(t tick.Target) bool { return t.Status.TieredEnd > 0 })
-	if !errors.Is(err, chain.ErrNoTable) || copiedBefore {
+	if !errors.Is(err, chain.ErrNoTable) {
 		return state, err
+	}
+	if copiedBefore {
+		return nil, fmt.Errorf("%w: %w", errTableBehind, err)
 	}
 	if err := table.Create(ctx); err != nil {
 		return nil, err
@@ -113,10 +120,7 @@ func readOrCreate(ctx context.Context, j *Job, table Table) (*tables.State, erro
 	return table.State(ctx)
 }
 
-// errTableBehind means that the table ends before the tiered end recorded in Redis.
-var errTableBehind = errors.New("the table lost committed records")
-
-// recordTieredEnds stores the table's end offsets in Redis. If either side has lost records that the other has, the
+// recordTieredEnds stores the table's end offsets in Redis. If Redis has lost records that the table has, the
 // partition is removed from the job and named in mismatched.
 func (c *Copier) recordTieredEnds(
 	ctx context.Context, j *Job, table Table, state *tables.State,
@@ -134,10 +138,7 @@ func (c *Copier) recordTieredEnds(
 	for i := range j.Targets {
 		t := &j.Targets[i]
 		end := state.Ends[t.Ref.Partition]
-		switch {
-		case end < t.Status.TieredEnd:
-			outcomes[i] = errTableBehind
-		case end > t.Status.TieredEnd:
+		if end > t.Status.TieredEnd {
 			group.Go(func() error {
 				_, outcomes[i] = c.Redis.RaiseTiered(ctx, t.Keys, t.Claim(), end)
 				j.changed(t)
@@ -150,7 +151,7 @@ func (c *Copier) recordTieredEnds(
 	kept := j.Targets[:0]
 	for i, t := range j.Targets {
 		switch failed := outcomes[i]; {
-		case errors.Is(failed, redisstream.ErrRemoteAhead), errors.Is(failed, errTableBehind):
+		case errors.Is(failed, redisstream.ErrRemoteAhead):
 			failed = fmt.Errorf("%w: the table ends at %d, the tiered end in Redis is %d",
 				failed, state.Ends[t.Ref.Partition], t.Status.TieredEnd)
 			problems = append(problems, t.Wrap(failed))

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/stored"
@@ -119,6 +120,8 @@ func (r *reader) run(records *stored.Reader) {
 		unresolved, ok := errors.AsType[*stored.UnresolvedError](err)
 		if ok && errors.Is(err, errWindowEnds) { // the next round continues at this reference
 			r.end = max(unresolved.Offset, r.plan.from)
+		} else if ok && r.givenUp(unresolved) {
+			err = nil
 		} else if err != nil {
 			p.err = fmt.Errorf("read segment %d: %w", records.Segment(), err)
 		}
@@ -131,6 +134,12 @@ func (r *reader) run(records *stored.Reader) {
 			return
 		}
 	}
+}
+
+// givenUp reports whether a reference's object is lost, and an operator has accepted that.
+func (r *reader) givenUp(e *stored.UnresolvedError) bool {
+	lost := errors.Is(e, l0.ErrMissing) || errors.Is(e, l0.ErrDamaged)
+	return lost && r.plan.lost.Has(max(e.Offset, r.plan.from))
 }
 
 // Read implements l0ref.Source with the round's spill file.

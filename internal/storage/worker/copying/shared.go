@@ -116,6 +116,7 @@ func (s *sharedRound) resume(t *Task, spill *spill) (more bool, err error) {
 			continue
 		}
 		plan.spill = spill
+		plan.lost = r.state.Lost(p)
 		r.plans[p] = plan
 	}
 	return s.copier.execute(t.Context, t.Job, &r)

@@ -110,11 +110,6 @@ func (c *Copier) truncateDiverged(
 		}
 	}
 	c.cacheEnds(j, state)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for i := range j.Targets {
-		c.compared[j.Targets[i].Ref] = comparison{j.Targets[i].Keys.Stream, j.Targets[i].Identity}
-	}
 	return state, rewound, nil
 }
 

@@ -129,6 +129,9 @@ func (m *Maintainer) maintainFiles(
 	if settings.NoDelete || m.now().Sub(topic.stableSince) < stableFor {
 		return "", nil
 	}
+	if err := topic.checkWhole(ctx, table, job); err != nil {
+		return "reclaim", err
+	}
 	if err := m.reclaim(ctx, table, fence, topic, job.Topic); err != nil {
 		return "reclaim", err
 	}

@@ -40,6 +40,7 @@ type Table interface {
 	// Follow applies the topic's settings and subjects to the table. It returns base if nothing has changed.
 	Follow(ctx context.Context, base *tables.State, topic tables.TopicSettings) (*tables.State, error)
 	Files(ctx context.Context, s *tables.State) (*tables.Files, error)
+	Faults(ctx context.Context, s *tables.State, from map[int32]int64) ([]tables.Fault, error)
 	DropBefore(
 		ctx context.Context, base *tables.State, fence int64, starts map[int32]int64,
 	) (*tables.State, []tables.File, error)
@@ -145,6 +146,7 @@ type topicState struct {
 	identity    redisio.Identity
 	stableSince time.Time // when fence or identity last changed
 	poll        bool      // this round checks for commits of other processes
+	whole       bool      // see checkWhole
 	polled      time.Time // when the last round reached this topic, by the local clock
 
 	warnings                          loggedWarnings
@@ -332,6 +334,7 @@ func (m *Maintainer) trackOwnership(t *topicState, fence int64) {
 		t.fence, t.identity = fence, identity
 		t.stableSince = m.now()
 		t.poll = true
+		t.whole = false
 	}
 }
 

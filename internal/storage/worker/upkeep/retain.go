@@ -139,7 +139,8 @@ func (m *Maintainer) retentionStart(
 			return 0, err
 		}
 		if !found {
-			startByTime = status.LocalStart
+			// A table that ends earlier has lost records. They have not expired, and a repair may recover them.
+			startByTime = min(status.LocalStart, s.Ends[p.Ref.Partition])
 		}
 		if s.Transactional() {
 			startByTime = min(startByTime, afterRows(files, startByTime))

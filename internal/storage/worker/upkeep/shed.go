@@ -30,6 +30,9 @@ func (m *Maintainer) shed(ctx context.Context, table Table, job *Job, topic *top
 	if slices.ContainsFunc(partitions, diverged) {
 		return nil
 	}
+	if err := topic.checkWhole(ctx, table, job); err != nil {
+		return err
+	}
 	shed, err := table.Shed(ctx, job.Fence, topic.shedStart)
 	first := topic.shedStart == 0
 	topic.shedStart = shed.Start

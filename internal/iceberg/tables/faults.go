@@ -1,0 +1,84 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/record/offsetset"
+)
+
+// Fault is a file that a table needs, and that is missing from the store or damaged.
+type Fault struct {
+	File      string        `json:"file"`
+	Partition int32         `json:"partition"`         // -1 for metadata
+	Offsets   offsetset.Set `json:"offsets,omitempty"` // that cannot be read without the file
+}
+
+func (f Fault) String() string {
+	if f.Partition < 0 {
+		return f.File + " is missing or damaged"
+	}
+	return fmt.Sprintf("offsets %s of partition %d need %s, which is missing or damaged", f.Offsets, f.Partition, f.File)
+}
+
+// IsDamage reports whether an error means that a file is missing or damaged, and not that the store has failed.
+func IsDamage(err error) bool {
+	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrShort) ||
+		errors.Is(err, chain.ErrCorrupt) || errors.Is(err, datafile.ErrCorrupt)
+}
+
+func (t *Table) newInventory() *objstore.Inventory {
+	return objstore.NewInventory(t.chain.Store, t.chain.Location+"/data/", HiddenFolder(t.chain.Location)+"/data/")
+}
+
+// Faults checks that the store has a state's files with their sizes, without reading them. It looks at the partitions
+// in from, each from its offset on, or at all files if from is nil. Damaged manifests give an error: see IsDamage.
+func (t *Table) Faults(ctx context.Context, s *State, from map[int32]int64) ([]Fault, error) {
+	v, err := t.reader.readVersion(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return v.faults(ctx, t.newInventory(), from)
+}
+
+func (v version) faults(ctx context.Context, in *objstore.Inventory, from map[int32]int64) (all []Fault, _ error) {
+	for _, files := range []*Files{v.files, v.hidden.Tombstones, v.hidden.Recent} {
+		wanted, _ := files.split(func(f *File) bool {
+			first, listed := from[f.Partition]
+			return from == nil || (listed && f.Last >= first)
+		})
+		faults, err := files.faults(ctx, in, wanted)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, faults...)
+	}
+	slices.SortStableFunc(all, func(a, b Fault) int { return int(a.Partition - b.Partition) })
+	return all, nil
+}
+
+// faults checks some data files and their delete files.
+func (f *Files) faults(ctx context.Context, in *objstore.Inventory, of []File) (faults []Fault, _ error) {
+	for _, file := range of {
+		needed := []objstore.Object{{Location: file.Location, Size: file.Bytes}}
+		for _, d := range f.DeletesOf(&file) {
+			needed = append(needed, objstore.Object{Location: d.Location, Size: d.Bytes})
+		}
+
+		for _, o := range needed {
+			whole, err := in.Has(ctx, o.Location, o.Size)
+			if err != nil {
+				return nil, err
+			}
+			if !whole {
+				faults = append(faults, Fault{o.Location, file.Partition, offsetset.Between(file.First, file.Last+1)})
+			}
+		}
+	}
+	return faults, nil
+}

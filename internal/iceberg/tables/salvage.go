@@ -1,0 +1,249 @@
+package tables
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/fileio"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/record/offsetset"
+)
+
+// A salvage builds a whole version of a table from what a file copy has left of it. See docs/adr/table-repair.md.
+
+// lostProperty + partition holds State.Lost as JSON.
+const lostProperty = "korvet.lost."
+
+// Lost returns the offsets of a partition whose loss an operator has accepted.
+func (s *State) Lost(partition int32) offsetset.Set {
+	var ranges []offsetset.Range
+	if json.Unmarshal([]byte(s.Property(lostProperty+strconv.Itoa(int(partition)))), &ranges) != nil {
+		return nil
+	}
+	return offsetset.Set{}.With(ranges...)
+}
+
+// Salvager examines and repairs one table. It remembers what it has read and written, so that another attempt after a
+// conflict is quick. It is not safe for concurrent use.
+type Salvager struct {
+	table     *Table
+	inventory *objstore.Inventory
+	manifests map[string]*cachedManifest // by location; nil for a damaged one
+	unlisted  map[int32][]File           // see unlistedFiles
+	rewritten map[string][]Added         // by piece.key
+}
+
+// NewSalvager returns a salvager. It sends no request.
+func NewSalvager(t *Table) *Salvager {
+	return &Salvager{
+		table: t, inventory: t.newInventory(), manifests: map[string]*cachedManifest{}, unlisted: map[int32][]File{},
+		rewritten: map[string][]Added{},
+	}
+}
+
+// Salvage is the condition of a table, and after Salvager.Plan the way to repair it.
+type Salvage struct {
+	// State is the newest readable version, or nil if the table does not exist.
+	State  *State
+	Faults []Fault
+	// Partitions has those that need a repair, in order.
+	Partitions []*PartitionSalvage
+
+	newest *remains
+	all    []*PartitionSalvage
+}
+
+// remains is what can be read of one version.
+type remains struct {
+	version
+	state *State
+	// allFiles and allHidden report that the lists are complete, so that an offset without a file has no row.
+	allFiles, allHidden bool
+	faults              []Fault // of the lists
+}
+
+// Examine reads the newest version, and checks that the store has its files. It reads no data file.
+func (x *Salvager) Examine(ctx context.Context) (*Salvage, error) {
+	survey, err := x.table.chain.Survey(ctx)
+	if errors.Is(err, chain.ErrNoTable) && !errors.Is(err, ErrForeign) {
+		return &Salvage{}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	newest, err := x.read(ctx, survey.Newest)
+	if err != nil {
+		return nil, err
+	}
+	if survey.Broken != "" {
+		newest.addFault(survey.Broken)
+	}
+
+	faults, err := newest.version.faults(ctx, x.inventory, nil)
+	return &Salvage{State: newest.state, Faults: slices.Concat(newest.faults, faults), newest: newest}, err
+}
+
+func (r *remains) addFault(location string) {
+	r.faults = append(r.faults, Fault{File: location, Partition: -1})
+}
+
+// read is readVersion for a version that may be damaged.
+func (x *Salvager) read(ctx context.Context, v *chain.Version) (*remains, error) {
+	state, err := parseState(v)
+	if err != nil {
+		return nil, err
+	}
+
+	r := &remains{state: state, version: version{files: &Files{}}}
+	if err := x.readFiles(ctx, r); err != nil {
+		return nil, err
+	}
+	r.allFiles = len(r.faults) == 0
+
+	r.hidden, err = x.table.reader.listHidden(ctx, state)
+	r.allHidden = err == nil
+	if !IsDamage(err) {
+		return r, err
+	}
+	r.hidden = &Hidden{Tombstones: &Files{}, Recent: &Files{}}
+	r.addFault(state.Property(hiddenProperty))
+	return r, nil
+}
+
+// readFiles sets the files of the readable manifests. It sets none if deletes may be missing, because deleted rows would
+// return.
+func (x *Salvager) readFiles(ctx context.Context, r *remains) error {
+	snapshot := r.state.version.Metadata.CurrentSnapshot()
+	if snapshot == nil {
+		return nil
+	}
+	list, err := readList(fileio.New(ctx, x.table.chain.Store), snapshot)
+	if IsDamage(err) {
+		r.addFault(snapshot.ManifestList)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	var readable []*cachedManifest
+	for _, m := range list {
+		loaded, err := x.loadManifest(ctx, m)
+		if err != nil {
+			return err
+		}
+		if loaded != nil {
+			readable = append(readable, loaded)
+			continue
+		}
+		r.addFault(m.FilePath())
+		if m.ManifestContent() != iceberg.ManifestContentData {
+			return nil
+		}
+	}
+
+	// An Avro file that was cut off between two blocks still decodes. Only the totals show that files are missing.
+	files := joinManifests(readable)
+	totals := orZero(countedTotals(snapshot))
+	tooFew := int64(files.dataFiles()+len(files.Deletes)) < totals.dataFiles+totals.deleteFiles
+	if tooFew && len(r.faults) == 0 {
+		r.addFault(snapshot.ManifestList)
+		return nil
+	}
+	r.files = files
+	return nil
+}
+
+// loadManifest returns nil for a missing or damaged manifest.
+func (x *Salvager) loadManifest(ctx context.Context, m iceberg.ManifestFile) (*cachedManifest, error) {
+	if loaded, known := x.manifests[m.FilePath()]; known {
+		return loaded, nil
+	}
+
+	loaded, err := x.table.reader.loadManifest(ctx, m)
+	if err != nil && !IsDamage(err) {
+		return nil, err
+	}
+	if len(x.manifests) == maxSalvageManifests {
+		clear(x.manifests)
+	}
+	x.manifests[m.FilePath()] = loaded
+	return loaded, nil
+}
+
+// maxSalvageManifests bounds the cache during a search through thousands of versions.
+const maxSalvageManifests = 500
+
+// Plan finds the best source of each offset that the table should have. The logs must have been read before the table
+// was examined, or a copy in between would look lost. It writes nothing.
+func (x *Salvager) Plan(ctx context.Context, s *Salvage, logs map[int32]SalvageLog) error {
+	state := orZero(s.State)
+	partitions := slices.AppendSeq(slices.Collect(maps.Keys(logs)), maps.Keys(state.Ends))
+	slices.Sort(partitions)
+	for _, p := range slices.Compact(partitions) {
+		s.all = append(s.all, newPartitionSalvage(p, s.State, logs[p]))
+	}
+
+	if s.State != nil {
+		if err := x.takeFromVersions(ctx, s); err != nil {
+			return err
+		}
+	}
+	for _, p := range s.all {
+		if err := p.finish(ctx, x); err != nil {
+			return err
+		}
+		if p.needed() {
+			s.Partitions = append(s.Partitions, p)
+		}
+	}
+	return nil
+}
+
+// takeFromVersions goes back through the versions while an earlier one may have missing rows.
+func (x *Salvager) takeFromVersions(ctx context.Context, s *Salvage) error {
+	more, err := x.takeFrom(ctx, s, s.newest)
+	if err != nil || !more {
+		return err
+	}
+	past, err := x.table.cleaner.past(ctx, s.State)
+	if err != nil {
+		return err
+	}
+
+	for _, p := range slices.Backward(withFiles(past, s.State.version)) {
+		v, err := x.table.chain.At(ctx, p.Location)
+		if IsDamage(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		earlier, err := x.read(ctx, v)
+		if err != nil {
+			return err
+		}
+		if more, err := x.takeFrom(ctx, s, earlier); err != nil || !more {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *Salvager) takeFrom(ctx context.Context, s *Salvage, r *remains) (more bool, _ error) {
+	for _, p := range s.all {
+		if err := p.takeFrom(ctx, x.inventory, r); err != nil {
+			return false, err
+		}
+		more = more || len(p.missing().Within(p.start, r.state.Ends[p.Partition])) > 0
+	}
+	return more, nil
+}

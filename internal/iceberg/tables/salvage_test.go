@@ -1,0 +1,220 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/record/offsetset"
+)
+
+// wreck is a table to damage. Its versions 2 to 5 have each added a file of ten offsets.
+type wreck struct {
+	*testing.T
+	table *Table
+	files []string
+}
+
+func newWreck(t *testing.T) *wreck {
+	w := &wreck{T: t, table: newTable(t)}
+	for first := int64(0); first < 40; first += 10 {
+		a := put(t, w.table, 0, first, first+10)
+		location := fmt.Sprintf("%s/data/partition=0/%020d-copy.parquet", w.table.chain.Location, first)
+		w.must(os.MkdirAll(filepath.Dir(w.path(location)), 0o700))
+		w.must(os.Rename(w.path(a.Location), w.path(location)))
+		a.Location = location
+
+		_, err := w.table.Append(t.Context(), state(t, w.table), 1, []Added{a})
+		w.must(err)
+		w.files = append(w.files, location)
+	}
+	return w
+}
+
+func (w *wreck) must(err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
+func (w *wreck) path(location string) string { return strings.TrimPrefix(location, "file://") }
+func (w *wreck) remove(location string)      { w.must(os.RemoveAll(w.path(location))) }
+func (w *wreck) cutOff(location string)      { w.must(os.Truncate(w.path(location), 50)) }
+func (w *wreck) metadata(name string) string { return w.table.chain.Location + "/metadata/" + name }
+
+// merge returns the file that replaces all others.
+func (w *wreck) merge() string {
+	s, _, err := w.table.Merge(w.Context(), state(w, w.table), 1, mergeRules(1<<30))
+	w.must(err)
+	files, err := w.table.Files(w.Context(), s)
+	w.must(err)
+	if len(files.Data[0]) != 1 {
+		w.Fatalf("%d files after the merge", len(files.Data[0]))
+	}
+	return files.Data[0][0].Location
+}
+
+func (w *wreck) plan(log SalvageLog) (*Salvager, *Salvage) {
+	w.table = Open(w.table.chain) // without cached manifests
+	x := NewSalvager(w.table)
+	s, err := x.Examine(w.Context())
+	w.must(err)
+	w.must(x.Plan(w.Context(), s, map[int32]SalvageLog{0: log}))
+	return x, s
+}
+
+func TestASalvageTakesEachOffsetFromItsBestSource(t *testing.T) {
+	logAt := func(local, tiered int64) SalvageLog {
+		return SalvageLog{LocalStart: local, TieredEnd: tiered, End: tiered}
+	}
+	for name, c := range map[string]struct {
+		damage             func(*wreck)
+		log                SalvageLog
+		files, redis, lost string
+		rows               []int64
+		undeletes          bool
+	}{
+		"Redis has part of the missing end": {
+			damage: func(*wreck) {}, log: logAt(50, 60), redis: "50 to 59", lost: "40 to 49", rows: sequence(0, 40),
+		},
+		"the missing end has expired": {
+			damage: func(*wreck) {}, log: SalvageLog{TableStart: 70, LocalStart: 70, TieredEnd: 60, End: 70}, rows: sequence(0, 40),
+		},
+		"a file in the middle is cut off": {
+			damage: func(w *wreck) { w.cutOff(w.files[1]) }, log: logAt(40, 40),
+			lost: "10 to 19", rows: append(sequence(0, 10), sequence(20, 40)...),
+		},
+		"Redis has a missing file and all after it": {
+			damage: func(w *wreck) { w.remove(w.files[1]) }, log: logAt(0, 40), redis: "10 to 39", rows: sequence(0, 10),
+		},
+		"later files stay if their L0 objects are gone": {
+			damage: func(w *wreck) { w.remove(w.files[1]) },
+			log:    SalvageLog{TieredEnd: 40, End: 50, Unreadable: offsetset.Between(10, 45)},
+			lost:   "10 to 19, 40 to 44", rows: append(sequence(0, 10), sequence(20, 40)...),
+		},
+		"a merged file is missing, and its inputs keep their deletes": {
+			damage: func(w *wreck) {
+				deletePositions(w.T, w.table, 0, w.files[0], 0)
+				_, err := w.table.MarkChecked(w.Context(), state(w, w.table), 1, nil)
+				w.must(err)
+				w.remove(w.merge())
+			},
+			log: logAt(40, 40), files: "1 to 39", rows: sequence(1, 40),
+		},
+		"an engine's delete file is missing": {
+			damage: func(w *wreck) {
+				deletePositions(w.T, w.table, 0, w.files[0], 0)
+				files, err := w.table.Files(w.Context(), state(w, w.table))
+				w.must(err)
+				w.remove(files.Deletes[0].Location)
+			},
+			log: logAt(40, 40), files: "0 to 39", rows: sequence(0, 40), undeletes: true,
+		},
+		"the manifest list is cut off": {
+			damage: func(w *wreck) { w.cutOff(state(w, w.table).version.Metadata.CurrentSnapshot().ManifestList) },
+			log:    logAt(40, 40), files: "0 to 39", rows: sequence(0, 40),
+		},
+		"a manifest is missing": {
+			damage: func(w *wreck) {
+				list, err := w.table.reader.currentManifests(w.Context(), state(w, w.table).version.Metadata)
+				w.must(err)
+				w.remove(list[1].FilePath())
+			},
+			log: logAt(40, 40), files: "20 to 29", rows: sequence(0, 40),
+		},
+		"the newest metadata file is cut off": {
+			damage: func(w *wreck) { w.cutOff(w.metadata("v5.metadata.json")) },
+			log:    logAt(40, 40), files: "30 to 39", rows: sequence(0, 40),
+		},
+		"a missing version hides later ones": {
+			damage: func(w *wreck) {
+				w.remove(w.metadata("v3.metadata.json"))
+				w.remove(w.metadata(chain.HintFile))
+			},
+			log: logAt(40, 40), rows: sequence(0, 40),
+		},
+		"only a merged file has the missing end": {
+			damage: func(w *wreck) {
+				w.merge()
+				w.remove(w.files[3])
+				w.remove(w.metadata("v5.metadata.json"))
+				w.remove(w.metadata("v6.metadata.json"))
+			},
+			log: logAt(35, 40), files: "30 to 34", redis: "35 to 39", rows: sequence(0, 35),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWreck(t)
+			c.damage(w)
+
+			x, s := w.plan(c.log)
+			p := s.all[0]
+			got := fmt.Sprintf("%q %q %q %v", p.FromFiles, p.FromRedis, p.Lost, p.Undeletes)
+			if want := fmt.Sprintf("%q %q %q %v", c.files, c.redis, c.lost, c.undeletes); got != want {
+				t.Errorf("from files, from Redis, lost, undeletes: %s, want %s", got, want)
+			}
+			if len(s.Faults)+len(s.Partitions) == 0 {
+				t.Error("the damage is not reported")
+			}
+
+			_, err := x.Commit(t.Context(), s, mergeRules(0).Options, nil)
+			w.must(err)
+			w.cleanUpMuchLater()
+			if rows := offsets(t, w.table, state(t, w.table), 0); !slices.Equal(rows, c.rows) {
+				t.Errorf("rows %v, want %v", rows, c.rows)
+			}
+
+			c.log.TieredEnd = p.End
+			if _, again := w.plan(c.log); len(again.Faults)+len(again.Partitions) > 0 {
+				t.Errorf("still damaged: %v %+v", again.Faults, again.all[0])
+			}
+		})
+	}
+}
+
+// cleanUpMuchLater deletes all files that the table does not need.
+func (w *wreck) cleanUpMuchLater() {
+	w.table.chain.Now = func() time.Time { return time.Now().Add(30 * chain.Keep) }
+	_, err := w.table.Sweep(w.Context(), 1, time.Hour)
+	w.must(err)
+
+	s := state(w, w.table)
+	past, err := w.table.cleaner.past(w.Context(), s)
+	w.must(err)
+	_, err = w.table.cleaner.deleteEarlier(w.Context(), s, past, 0)
+	w.must(err)
+}
+
+func TestASalvageTakesNoFailedRequestForALoss(t *testing.T) {
+	w := newWreck(t)
+	w.remove(w.merge())
+	w.remove(w.files[1])
+
+	store := w.table.chain.Store
+	for _, failing := range []string{"v4.metadata.json", "snap-", "-m0.avro", "-copy.parquet", "/data/"} {
+		w.table.chain.Store = objstore.Guard(store, func(_ context.Context, _ bool, locations ...string) error {
+			if strings.Contains(locations[0], failing) {
+				return objstore.ErrGone
+			}
+			return nil
+		})
+
+		x := NewSalvager(Open(w.table.chain))
+		s, err := x.Examine(t.Context())
+		if err == nil {
+			err = x.Plan(t.Context(), s, nil)
+		}
+		if !errors.Is(err, objstore.ErrGone) {
+			t.Errorf("with failing requests for %s: %v", failing, err)
+		}
+	}
+}

@@ -1,0 +1,231 @@
+package tables
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+)
+
+// Commit carries out a plan in one commit, and deletes no file. The table must exist. check runs just before the commit,
+// and an error from it aborts that. After chain.ErrConflict or chain.ErrStale, the caller examines and plans again.
+func (x *Salvager) Commit(
+	ctx context.Context, s *Salvage, o datafile.Options, check func(context.Context) error,
+) (*State, error) {
+	empty := func() *Files { return &Files{Data: map[int32][]File{}} }
+	c := &salvageCommit{
+		Salvager: x, base: s.State, options: o, listed: map[string]bool{},
+		next: version{empty(), &Hidden{Tombstones: empty(), Recent: empty()}},
+		// The table's own fence keeps the running worker in charge.
+		details: commitDetails{
+			fence: s.State.Fence, operation: table.OpOverwrite, properties: iceberg.Properties{}, check: check,
+		},
+	}
+	for _, p := range s.all {
+		if err := c.addPartition(ctx, p); err != nil {
+			return nil, fmt.Errorf("partition %d: %w", p.Partition, err)
+		}
+	}
+
+	if len(s.Faults) > 0 {
+		return c.restartHistory(ctx)
+	}
+	return x.table.committer.commitVersion(ctx, s.State, s.newest.version, c.next, c.details)
+}
+
+// salvageCommit collects the version that a salvage commits.
+type salvageCommit struct {
+	*Salvager
+	base    *State
+	options datafile.Options
+	next    version
+	listed  map[string]bool // the delete files in next
+	details commitDetails
+}
+
+func (c *salvageCommit) addPartition(ctx context.Context, p *PartitionSalvage) error {
+	// Only rows in data files supersede others. A tombstone that may have to delete a recovered row therefore returns to
+	// the data files, and compaction hides it again.
+	slices.SortFunc(p.tombstones.pieces, func(a, b piece) int { return cmp.Compare(b.From, a.From) })
+	for _, one := range p.tombstones.pieces {
+		target := c.next.hidden.Tombstones
+		if one.To > p.dirtyFrom || !one.usable() {
+			target = c.next.files
+			one.rewrite = true
+			p.dirtyFrom = min(p.dirtyFrom, one.From)
+		}
+		if err := c.addPiece(ctx, target, one); err != nil {
+			return err
+		}
+	}
+	for _, one := range p.data.pieces {
+		if err := c.addPiece(ctx, c.next.files, one); err != nil {
+			return err
+		}
+	}
+	c.next.hidden.Recent.Data[p.Partition] = slices.DeleteFunc(p.recent, func(f File) bool { return f.Last >= p.End })
+
+	if p.needed() {
+		p.setProperties(c.details.properties)
+	}
+	return nil
+}
+
+// usable reports whether the piece's files can join the table as they are.
+func (c *piece) usable() bool {
+	extent := Extent(c.files)
+	return !c.rewrite && c.From == extent.First && c.To == extent.Last+1
+}
+
+func (c *piece) deletes() (all []*Deletes) {
+	for i := range c.files {
+		all = append(all, c.of.DeletesOf(&c.files[i])...)
+	}
+	return all
+}
+
+// key identifies the piece's rows.
+func (c *piece) key() string {
+	var locations []string
+	for _, f := range c.files {
+		locations = append(locations, f.Location)
+	}
+	for _, d := range c.deletes() {
+		locations = append(locations, d.Location)
+	}
+	return fmt.Sprint(c.Range, locations)
+}
+
+func (c *salvageCommit) addPiece(ctx context.Context, target *Files, one piece) error {
+	partition := one.files[0].Partition
+	if !one.usable() {
+		files, err := c.rewrite(ctx, one)
+		target.Data[partition] = append(target.Data[partition], files...)
+		return err
+	}
+
+	target.Data[partition] = append(target.Data[partition], one.files...)
+	for _, d := range one.deletes() {
+		if !c.listed[d.Location] {
+			c.listed[d.Location] = true
+			target.Deletes = append(target.Deletes, *d)
+		}
+	}
+	return nil
+}
+
+// rewrite writes a piece's rows to a new data file. That has no typed columns until maintenance backfills it, unless
+// the columns are all that is left of the values.
+func (c *salvageCommit) rewrite(ctx context.Context, one piece) ([]File, error) {
+	if written, done := c.rewritten[one.key()]; done {
+		return uncommittedFiles(written, c.base.version.Metadata)
+	}
+
+	var columns fileColumns
+	if slices.ContainsFunc(one.files, func(f File) bool { return f.entry != nil && c.base.MayLackValues(&f) }) {
+		columns = fixedColumns(c.base)
+	}
+	g := &mergeGroup{partition: one.files[0].Partition, files: one.files, until: one.To}
+	rules := &MergeRules{TargetBytes: 1 << 60, Options: c.options, starts: map[int32]int64{g.partition: one.From}}
+	written, err := c.table.writer.mergeGroup(ctx, columns, one.of, g, rules)
+	if err != nil {
+		return nil, err
+	}
+
+	c.rewritten[one.key()] = written
+	return uncommittedFiles(written, c.base.version.Metadata)
+}
+
+// setProperties adds the properties that describe the repaired partition.
+func (p *PartitionSalvage) setProperties(properties iceberg.Properties) {
+	partition := strconv.Itoa(int(p.Partition))
+	Cut{At: p.End, End: p.End, Epochs: p.epochs}.setProperties(properties, p.newest, p.Partition)
+	if p.newest.Compacted() {
+		p.markDirty(p.newest, p.End)
+		setProgress(properties, p.Partition, p.dirtyFrom, p.End, p.End)
+	}
+
+	// Offsets beyond both the table and the log will be given to new records.
+	lost := p.newest.Lost(p.Partition).With(p.Lost...).Within(p.start, max(p.End, p.log.End))
+	text, _ := json.Marshal(lost) // plain data cannot fail to encode
+	properties[lostProperty+partition] = string(text)
+}
+
+// restartHistory commits a snapshot with new manifests, and removes the earlier snapshots. Those name missing files,
+// which would fail every cleanup. An engine that expired them could also delete the files that have returned.
+func (c *salvageCommit) restartHistory(ctx context.Context) (*State, error) {
+	m := c.base.version.Metadata
+	hidden, err := c.table.writer.writeHidden(ctx, c.next.hidden)
+	if err != nil {
+		return nil, fmt.Errorf("write list of hidden files: %w", err)
+	}
+	properties := c.details.fenced(c.details.properties)
+	maps.Copy(properties, c.base.checkedProperties())
+	properties[hiddenProperty] = hidden
+	if c.base.Version() > 0 { // some external catalogs do not number their versions
+		properties[historyProperty] = strconv.FormatInt(c.base.Version()+1, 10)
+	}
+
+	snapshot, err := c.writeSnapshot(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("write manifests: %w", err)
+	}
+	removals, err := c.removeSnapshots(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.details.runCheck(ctx); err != nil {
+		return nil, err
+	}
+
+	updates := []table.Update{
+		table.NewSetPropertiesUpdate(properties), table.NewAddSnapshotUpdate(snapshot), moveMain(m, snapshot.SnapshotID),
+	}
+	return c.table.committer.change(ctx, c.base, append(updates, removals...))
+}
+
+func (c *salvageCommit) writeSnapshot(ctx context.Context) (*table.Snapshot, error) {
+	m := c.base.version.Metadata
+	w := &snapshotWriter{
+		store: c.table.chain.Store, reader: c.table.reader, metadata: m, encoded: map[string][]byte{},
+		rules: manifestRulesOf(m.Properties(), c.table.chain.Location),
+	}
+	w.snapshot = newSnapshot(m, w.rules.folder, table.Summary{Operation: table.OpOverwrite, Properties: c.details.fenced(nil)})
+	w.snapshot.TimestampMs = max(w.snapshot.TimestampMs, time.Now().UnixMilli())
+
+	if err := w.encodeChange(ctx, nil, difference(&Files{}, c.next.files)); err != nil {
+		return nil, err
+	}
+	return w.snapshot, w.upload(ctx)
+}
+
+// removeSnapshots returns the updates that remove all snapshots, except those of tags and branches whose manifests are
+// readable.
+func (c *salvageCommit) removeSnapshots(ctx context.Context) (updates []table.Update, _ error) {
+	m := c.base.version.Metadata
+	keep := map[int64]bool{}
+	for name, ref := range m.Refs() {
+		if name == table.MainBranch {
+			continue
+		}
+		_, err := c.table.reader.listSnapshot(ctx, m.SnapshotByID(ref.SnapshotID))
+		switch {
+		case name == guardTag || IsDamage(err):
+			updates = append(updates, table.NewRemoveSnapshotRefUpdate(name))
+		case err != nil:
+			return nil, err
+		default:
+			keep[ref.SnapshotID] = true
+		}
+	}
+	return append(updates, removeSnapshotsExcept(m, keep)...), nil
+}

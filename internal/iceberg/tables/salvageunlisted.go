@@ -1,0 +1,140 @@
+package tables
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/record/epoch"
+	"github.com/korvet-io/korvet/internal/record/offsetset"
+)
+
+// If the metadata folder was copied before the data folder, records lie in files that no readable version lists.
+
+// takeUnlisted looks for some offsets in the partition's data folder.
+func (p *PartitionSalvage) takeUnlisted(ctx context.Context, x *Salvager, wanted offsetset.Set) error {
+	wanted = wanted.Without(wanted.Without(p.data.open))
+	if len(wanted) == 0 || p.wasTruncated() {
+		return nil
+	}
+	files, err := x.unlistedFiles(ctx, p.Partition)
+	if err != nil {
+		return err
+	}
+
+	for _, f := range files {
+		found := wanted.Within(f.First, f.Last+1)
+		if len(found) == 0 || p.mayLackValues(&f) {
+			continue
+		}
+		for _, r := range found {
+			p.data.pieces = append(p.data.pieces, piece{Range: r, files: []File{f}, of: &Files{}, rewrite: true})
+		}
+		wanted = wanted.Without(found)
+		p.data.open = p.data.open.Without(found)
+		p.dirtyFrom = min(p.dirtyFrom, found[0].From)
+
+		if gapless := f.Rows == f.Last-f.First+1; gapless { // otherwise the gaps may have been tombstones
+			p.tombstones.open = p.tombstones.open.Without(found)
+		}
+		wasInTable := p.newest != nil && found[0].From < p.newest.Ends[p.Partition]
+		p.Undeletes = p.Undeletes || (wasInTable && p.newest.mayHaveChangedSince(0))
+	}
+	return nil
+}
+
+// mayLackValues reports whether an unlisted file may be a rewrite of history, whose values only the lost columns had.
+// The name of a rewrite has two offsets, and that of a copy one.
+func (p *PartitionSalvage) mayLackValues(f *File) bool {
+	isRewrite := strings.Count(path.Base(f.Location), "-") > 1
+	keepsHistory := p.log.TableStart < p.log.Start
+	return isRewrite && keepsHistory && f.First < p.log.Start
+}
+
+// wasTruncated reports whether the partition's end is known to have fallen once. Its folder may then have files
+// with other records at the log's offsets.
+func (p *PartitionSalvage) wasTruncated() bool {
+	if p.newest == nil {
+		return false
+	}
+
+	reached := int64(0)
+	for _, s := range p.newest.Snapshots() {
+		var first, end int64
+		_, err := fmt.Sscanf(s.Summary[rangeProperty+strconv.Itoa(int(p.Partition))], "%d-%d", &first, &end)
+		if err != nil { // it copied nothing of this partition
+			continue
+		}
+		if first < reached {
+			return true
+		}
+		reached = end
+	}
+
+	end := p.newest.Ends[p.Partition]
+	diverged := epoch.Fork(p.epochs, p.wanted, p.newest.Epochs[p.Partition], end) < end
+	return diverged || reached > end
+}
+
+// unlistedFiles describes korvet's intact data files in a partition's folder from their footers, by first offset and
+// the widest first. It leaves out runs, which have only some rows of their range.
+func (x *Salvager) unlistedFiles(ctx context.Context, partition int32) ([]File, error) {
+	if files, known := x.unlisted[partition]; known {
+		return files, nil
+	}
+
+	var files []File
+	folder := fmt.Sprintf("%s/data/partition=%d/", x.table.chain.Location, partition)
+	err := x.table.chain.Store.List(ctx, folder, func(o objstore.Object) error {
+		f := File{Location: o.Location, Partition: partition, Bytes: o.Size}
+		isDeletes := (&Deletes{Location: o.Location}).Own()
+		if f.Own() && !f.isRun() && !isDeletes && path.Ext(o.Location) == ".parquet" {
+			files = append(files, f)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(editThreads)
+	for i := range files {
+		reads.Go(func() error { return x.readFooter(ctx, &files[i]) })
+	}
+	if err := reads.Wait(); err != nil {
+		return nil, err
+	}
+
+	files = slices.DeleteFunc(files, func(f File) bool { return f.Rows == 0 })
+	slices.SortFunc(files, func(a, b File) int {
+		return cmp.Or(byFirstOffset(a, b), cmp.Compare(b.Last, a.Last), cmp.Compare(a.Rows, b.Rows))
+	})
+	x.unlisted[partition] = files
+	return files, nil
+}
+
+// readFooter sets a file's offsets and rows. A damaged file gets no rows.
+func (x *Salvager) readFooter(ctx context.Context, f *File) error {
+	d, err := datafile.Open(ctx, x.table.reader.object(f.Location), f.Bytes)
+	if IsDamage(err) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read %s: %w", f.Location, err)
+	}
+
+	if first, last, ok := d.Offsets(); ok {
+		f.First, f.Last = first, last
+		f.Rows = d.Rows()
+	}
+	return nil
+}

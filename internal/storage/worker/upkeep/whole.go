@@ -1,0 +1,40 @@
+package upkeep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+)
+
+var errNeedsRepair = errors.New("old files are kept until 'korvet tables repair' has run")
+
+// checkWhole returns an error if a table lacks records. None of its files may be deleted then, because orphans and the
+// files of earlier versions may have the only copy. One success counts until the lease or Redis changes.
+func (t *topicState) checkWhole(ctx context.Context, table Table, job *Job) error {
+	if t.whole {
+		return nil
+	}
+
+	s, err := table.State(ctx)
+	if err != nil {
+		return err
+	}
+	if job.aheadOf(s) {
+		return fmt.Errorf("%w: the table ends below the tiered end in Redis", errNeedsRepair)
+	}
+
+	faults, err := table.Faults(ctx, s, nil)
+	if len(faults) > 0 {
+		return fmt.Errorf("%w: %s", errNeedsRepair, faults[0])
+	}
+	t.whole = err == nil
+	return err
+}
+
+// aheadOf reports whether Redis has recorded a copy that a state lacks.
+func (j *Job) aheadOf(s *tables.State) bool {
+	return slices.ContainsFunc(j.Partitions, func(p Partition) bool { return s.Ends[p.Ref.Partition] < p.Status.TieredEnd })
+}

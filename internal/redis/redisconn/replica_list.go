@@ -42,7 +42,10 @@ func parseReplica(line string, primaryOffset int64) Replica {
 		name, value, _ := strings.Cut(pair, "=")
 		fields[name] = value
 	}
-	r := Replica{Online: fields["state"] == "online"}
+
+	// A client that only fetches a snapshot is briefly online too. Counting it would make every write wait for it.
+	onlyFetches := fields["port"] == "0" && fields["offset"] == "0"
+	r := Replica{Online: fields["state"] == "online" && !onlyFetches}
 	if port := fields["port"]; port != "" && port != "0" {
 		r.Address = net.JoinHostPort(fields["ip"], port)
 	}

@@ -72,14 +72,21 @@ const (
 // manifestFiles returns the files of one type that the manifest lists.
 func manifestFiles(dir, wanted string) (paths []string, _ error) {
 	manifest, err := os.ReadFile(filepath.Join(dir, aofDir, aofManifest))
+	for _, name := range namesIn(manifest, wanted) {
+		paths = append(paths, filepath.Join(dir, aofDir, name))
+	}
+	return paths, err
+}
+
+func namesIn(manifest []byte, wanted string) (names []string) {
 	for line := range strings.Lines(string(manifest)) {
 		var name, kind string
 		var sequence int
 		if n, _ := fmt.Sscanf(line, "file %s seq %d type %s", &name, &sequence, &kind); n == 3 && kind == wanted {
-			paths = append(paths, filepath.Join(dir, aofDir, filepath.Base(name)))
+			names = append(names, filepath.Base(name))
 		}
 	}
-	return paths, err
+	return names
 }
 
 // cut is the part of a file that cannot be loaded.

@@ -8,7 +8,7 @@ import (
 )
 
 // restoreAdvice is the first cure for a single machine.
-const restoreAdvice = "Restore the data directory from a backup, after copying it, since it has the later writes"
+const restoreAdvice = "Restore the data directory from a backup, after moving it aside, since it has the later writes"
 
 // damageGuide names the manual's list of cures.
 const damageGuide = "'A damaged append-only file' in docs/guides/recovering.md"

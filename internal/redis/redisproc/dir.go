@@ -75,8 +75,8 @@ func prepare(dir string) (string, error) {
 	return dir, nil
 }
 
-// lockOwner makes this process the directory's only user until the file is closed or the process ends.
-func lockOwner(dir string) (*forksafe.LockedFile, error) {
+// LockOwner makes this process the directory's only user until the file is closed or the process ends.
+func LockOwner(dir string) (*forksafe.LockedFile, error) {
 	f, err := forksafe.TryLock(filepath.Join(dir, ownerFile), os.O_RDWR|os.O_CREATE)
 	if errors.Is(err, forksafe.ErrLocked) {
 		pid, _ := os.ReadFile(filepath.Join(dir, ownerFile)) // optional in the message

@@ -2,6 +2,7 @@ package redisproc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -78,18 +79,42 @@ func baseHeader(dir string) rdb.Server {
 	if err != nil || len(bases) == 0 {
 		return rdb.Server{}
 	}
-	f, err := os.Open(bases[0])
-	if err != nil {
-		return rdb.Server{} // Redis reports a lost file.
-	}
-	defer f.Close()
 
 	// Until its first rewrite, a later version keeps the file of Redis 6.2 as the base, under its old name.
 	if filepath.Base(bases[0]) == singleAOF {
 		return rdb.Server{Release: rdb.Release{Version: "7.0"}, Format: rdb.Redis6}
 	}
+	return fileHeader(bases[0])
+}
+
+func fileHeader(path string) rdb.Server {
+	f, err := os.Open(path)
+	if err != nil {
+		return rdb.Server{} // Redis reports a lost file.
+	}
+	defer f.Close()
+
 	head, _ := io.ReadAll(io.LimitReader(f, rdb.HeaderBytes)) // Redis reports an unreadable file.
 	return rdb.ParseHeader(head)
+}
+
+// ExplainSnapshot describes the failure of Start on a Snapshot whose files are known to be intact. The advice for a
+// broker's own files does not apply to it.
+func ExplainSnapshot(ctx context.Context, failure error, binary, dir string) error {
+	bases, _ := manifestFiles(dir, baseFile) // An RDB file has no manifest until a server has seen it.
+	writer := fileHeader(append(bases, filepath.Join(dir, singleAOF))[0]).Release
+	installed := releaseOf(ctx, binary)
+
+	damage, refused := errors.AsType[*damageError](failure)
+	foreign := findForeignFiles(ctx, binary, dir, logTail(dir)) != nil
+	switch {
+	case foreign, refused && (installed.Valkey != writer.Valkey || installed.Before(writer.Version)):
+		return fmt.Errorf("the installed %v cannot load the snapshot: install %v or a later release, and repeat the command",
+			installed, writer)
+	case refused:
+		return fmt.Errorf("the installed %v cannot load the snapshot: %s", installed, damage.problem)
+	}
+	return fmt.Errorf("load the snapshot: %w", failure)
 }
 
 // versionLine matches the output of --version, which names Redis only if the server is not Valkey.

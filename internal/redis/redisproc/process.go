@@ -74,7 +74,7 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 	if err != nil {
 		return nil, explainReadOnly(err)
 	}
-	owner, err := lockOwner(dir)
+	owner, err := LockOwner(dir)
 	if err != nil {
 		return nil, explainReadOnly(err)
 	}

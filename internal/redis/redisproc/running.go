@@ -31,9 +31,14 @@ func WasUsed(dir string) bool {
 
 // HasFiles reports whether a server has been started in a data directory, or its append-only file was put there.
 func HasFiles(dir string) bool {
-	_, stateErr := os.Stat(filepath.Join(dir, stateFile))
-	_, aofErr := os.Stat(aofPath(dir))
-	return stateErr == nil || aofErr == nil
+	_, err := os.Stat(aofPath(dir))
+	return err == nil || HasRun(dir)
+}
+
+// HasRun reports whether a server has been started in a data directory.
+func HasRun(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, stateFile))
+	return err == nil
 }
 
 // HasOwner reports whether a korvet is using a data directory.

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -27,6 +28,7 @@ type Worker struct {
 	Log       *slog.Logger
 	// MinGrace is how long brokers may serve consumers from a cached version of a table.
 	MinGrace time.Duration
+	Hold     metadata.FileHold
 
 	wake *time.Timer // asks for the next tick
 }
@@ -192,6 +194,9 @@ func (r *run) deleteFiles(ctx context.Context) error {
 	grace := max(time.Duration(e.GraceMs)*time.Millisecond, r.worker.MinGrace)
 	if ends := time.UnixMilli(e.StageMs).Add(grace); time.Now().Before(ends) {
 		return waiting("running queries and fetches may finish until " + ends.UTC().Format(time.RFC3339))
+	}
+	if r.worker.Hold.Active(ctx) {
+		return waiting("a running backup needs the replaced files")
 	}
 
 	err := r.eraser.DeleteFiles(ctx, r.job.Fence, e)

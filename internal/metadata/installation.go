@@ -25,6 +25,7 @@ var markerSetLua string
 // missing.
 type Installation struct {
 	redisconn.Installation
+	Format       int    // the storage format; only ReadInstallation sets it
 	Recovered    bool   // korvet recover began this generation
 	ShardMarkers bool   // each shard of a Redis Cluster was given a copy of the installation marker
 	ShardLost    bool   // some of those copies are missing
@@ -54,6 +55,7 @@ func ReadInstallation(ctx context.Context, client rueidis.Client, namespace stri
 	i := Installation{Recovered: f["recovered"] != "", ShardMarkers: f["shard_markers"] != "" && isCluster(client)}
 	i.ClusterID, i.Generation = f["cluster_id"], f["generation"]
 	i.Recovering = f["recovering"] != ""
+	i.Format, _ = strconv.Atoi(f["format"])
 	served, _ := strconv.Atoi(f["always_served"]) // 0 if there is none
 	i.AlwaysServed = Served(served)
 	if i.ShardMarkers && !i.Recovering {

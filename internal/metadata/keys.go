@@ -16,6 +16,7 @@ func (k keyspace) expiring() string { return string(k) + ":topics:expiring" }
 func (k keyspace) nodes() string    { return string(k) + ":broker:nodes" }
 func (k keyspace) boots() string    { return string(k) + ":broker:boots" }
 func (k keyspace) configs() string  { return string(k) + ":configs" }
+func (k keyspace) backups() string  { return string(k) + ":backups" }
 func (k keyspace) losses() string   { return string(k) + ":storage:losses" }
 
 // lossEpoch holds the latest election epoch for which a LossyElection was recorded.

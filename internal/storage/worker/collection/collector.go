@@ -56,6 +56,7 @@ type Collector struct {
 	Replicas           *redisio.Replicas // may be nil
 	// Topics returns every topic that exists now, or an error.
 	Topics   func(ctx context.Context) ([]*metadata.Topic, error)
+	Hold     metadata.FileHold
 	Observer Observer
 	Log      *slog.Logger
 	Now      func() time.Time
@@ -117,6 +118,9 @@ func (c *Collector) Collect(ctx context.Context) (deleted int, err error) {
 	}
 	bound := c.advance(&progress, began, scan)
 	due := slices.DeleteFunc(slices.Clone(epochs), func(e l0ref.UploadEpoch) bool { return e.Deadline() >= bound })
+	if len(due) > 0 && c.Hold.Active(ctx) {
+		due = nil
+	}
 	if len(due) == len(epochs) { // before the folders, since no round would delete it afterwards
 		progress = l0.Progress{}
 	}

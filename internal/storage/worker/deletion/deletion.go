@@ -38,6 +38,9 @@ type Partitions interface {
 
 // Finisher completes deletions. It logs failures and retries at the next tick.
 type Finisher struct {
+	// Hold keeps the files of dropped tables during a backup. It must be set before Run.
+	Hold metadata.FileHold
+
 	deletions  Deletions
 	partitions Partitions
 	tables     tableCleanup

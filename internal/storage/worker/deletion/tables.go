@@ -83,6 +83,9 @@ func (f *Finisher) FinishTables(ctx context.Context) error {
 	}
 	var failed []error
 	for _, t := range d.list.DroppedTables() {
+		if f.Hold.Active(ctx) {
+			break
+		}
 		if err := d.objects.Clear(ctx, t); err != nil {
 			failed = append(failed, err)
 			continue

@@ -217,7 +217,7 @@ func (m *Maintainer) merge(
 func (m *Maintainer) reclaim(
 	ctx context.Context, table Table, fence int64, topic *topicState, meta *metadata.Topic,
 ) error {
-	if m.now().Before(topic.nextReclaim) {
+	if m.now().Before(topic.nextReclaim) || m.Hold.Active(ctx) {
 		return nil
 	}
 	topic.nextReclaim = m.now().Add(reclaimEvery)

@@ -123,6 +123,8 @@ type Dependencies struct {
 	CompactRules func(*metadata.Topic, *tables.State, []tick.Target) *tables.CompactRules
 	// Erase continues a table's running erasure, with the settings for that table. It may be nil.
 	Erase func(context.Context, *Job, Settings) error
+	// Hold keeps the files of earlier versions during a backup.
+	Hold metadata.FileHold
 }
 
 // Maintainer applies retention to the remote tier and maintains its tables. Its in-memory state only saves requests and

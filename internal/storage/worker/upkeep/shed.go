@@ -27,7 +27,7 @@ func (m *Maintainer) shed(ctx context.Context, table Table, job *Job, topic *top
 		return err
 	}
 	diverged := func(p Partition) bool { return p.commonEnd(s) < s.Ends[p.Ref.Partition] }
-	if slices.ContainsFunc(partitions, diverged) {
+	if slices.ContainsFunc(partitions, diverged) || m.Hold.Active(ctx) {
 		return nil
 	}
 	if err := topic.checkWhole(ctx, table, job); err != nil {

@@ -70,7 +70,7 @@ func (s candidates) warning(c *config.Config) string {
 // lost its files is recovered.
 func childHasData(c *config.Config) bool {
 	dir, err := Dir(c)
-	return err == nil && (redisproc.HasFiles(dir) || hasLocalTier(c))
+	return err == nil && (redisproc.HasFiles(dir) || hasLocalTier(c) || isRestoring(dir))
 }
 
 func usedDefault(c *config.Config) bool {

@@ -106,6 +106,10 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 	if err != nil {
 		return nil, err
 	}
+	if err := checkRestored(dir); err != nil {
+		return nil, err
+	}
+
 	disk := pressure.NewDisk(dir, int64(r.ChildDiskReserve))
 	if disk.Space().NeedsBallast() {
 		redisproc.Ballast{Dir: dir, Log: o.Log}.Release()

@@ -76,9 +76,6 @@ func (t localTier) checkKept(c *config.Config) error {
 	path := strings.TrimRight(c.Storage.Remote.Path, "/")
 	switch {
 	case !t.hasTables(c.Namespace):
-	case t.recorded != t.dir:
-		return fmt.Errorf("the data directory was moved or copied, and its tables refer to their files in %s: move it "+
-			"back, or make that path a symbolic link to %s", t.recorded, t.dir)
 	case c.IsPeer() && path != t.location():
 		return fmt.Errorf("topics have tables in %s: move them to a bucket with 'korvet tables move', or "+
 			"share that directory with the other machines at the same path, "+
@@ -105,13 +102,19 @@ func (t localTier) use(ctx context.Context, c *config.Config) error {
 	if err := objstore.Check(ctx, store, t.location()); objstore.Unusable(err) {
 		return err
 	}
-	if t.recorded != t.dir {
-		if err := store.Put(ctx, t.location()+"/"+tierPathFile, strings.NewReader(t.dir+"\n")); err != nil {
-			return err
-		}
+	if err := t.record(ctx, store); err != nil {
+		return err
 	}
 	c.Storage.Remote = next.Storage.Remote
 	return nil
+}
+
+// record writes tierPathFile.
+func (t localTier) record(ctx context.Context, store objstore.Store) error {
+	if t.recorded == t.dir {
+		return nil
+	}
+	return store.Put(ctx, t.location()+"/"+tierPathFile, strings.NewReader(t.dir+"\n"))
 }
 
 // ChooseTier gives a broker with a child Redis and no remote path the tier in its data directory.
@@ -138,10 +141,16 @@ func useLocalTier(ctx context.Context, c *config.Config, log *slog.Logger) error
 		return err
 	}
 
+	if err := t.undoRelocation(); err != nil {
+		return err
+	}
 	if c.MayTierInDataDir() || t.hasTables(c.Namespace) {
 		if err := t.link(); err != nil {
 			log.Warn("tables need a link to the data directory, because of the characters in its path: "+
 				"set XDG_DATA_HOME to a writable directory", "error", err)
+		}
+		if err := t.relocate(ctx, log); err != nil {
+			return err
 		}
 	}
 	if err := t.checkKept(c); err != nil || !c.MayTierInDataDir() {

@@ -82,11 +82,22 @@ func TestTablesInTheDataDirectoryAreNeverLeftBehind(t *testing.T) {
 	if err := os.Rename(second, third); err != nil {
 		t.Fatal(err)
 	}
-	expectNoStart(t, third, "was moved")
 	if err := os.Symlink(third, second); err != nil {
 		t.Fatal(err)
 	}
 	expectTier(t, third, tier)
+
+	// Without the link the tier follows, also after a crash in the middle of that.
+	replaced := filepath.Join(third, "tier", replacedFolder)
+	err := errors.Join(os.Remove(second), os.WriteFile(third+"/tier/korvet/_backup/1", nil, 0o600),
+		os.Mkdir(replaced, 0o700), os.Rename(third+"/tier/korvet", replaced+"/korvet"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectTier(t, third, "file://"+third+"/tier")
+	if !exists(third+"/tier/korvet/_backup/1") || !exists(third+"/tier/korvet/_move.opened") || exists(replaced) {
+		t.Error("the tier has not been relocated whole")
+	}
 }
 
 func TestAPathThatTablesCannotUseGetsALink(t *testing.T) {
@@ -114,5 +125,7 @@ func TestAPathThatTablesCannotUseGetsALink(t *testing.T) {
 	if err := os.CopyFS(dir+"copy", os.DirFS(dir)); err != nil {
 		t.Fatal(err)
 	}
-	expectNoStart(t, dir+"copy", "was moved or copied")
+	if got, err := tierOf(t, dir+"copy"); got == tier || !strings.Contains(got, home) {
+		t.Errorf("a copy has the tier %q: %v", got, err)
+	}
 }

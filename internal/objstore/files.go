@@ -19,7 +19,8 @@ import (
 // files serves file:// locations. An object gets its name only after its content and its directories are synced to
 // disk.
 type files struct {
-	root string // never re-created, since it may be a mount that has gone away
+	root    string // never re-created, since it may be a mount that has gone away
+	private bool   // only the owner may read the objects
 }
 
 const (
@@ -44,11 +45,27 @@ func openFiles(location string) (Store, error) {
 	return files{root: root}, nil
 }
 
+// OpenPrivate is Open, but keeps a directory and its objects from all users except the owner.
+func OpenPrivate(ctx context.Context, location string, s S3) (Store, error) {
+	store, err := Open(ctx, location, s)
+	directory, isDirectory := store.(files)
+	if !isDirectory {
+		return store, err
+	}
+
+	directory.private = true
+	_ = os.Chmod(directory.root, 0o700) // Some file systems have no modes. The caller can check the result.
+	return directory, nil
+}
+
 // Directory returns the directory that a location names. ok is false unless it is a valid file: location.
 func Directory(location string) (dir string, ok bool) {
 	dir, err := path(location)
 	return dir, err == nil
 }
+
+// FileLocation returns the location of an absolute path.
+func FileLocation(name string) string { return "file://" + strings.ReplaceAll(name, "%", "%25") }
 
 // path returns the decoded file name of file:///dir or, as Java writes it, file:/dir.
 func path(location string) (string, error) {

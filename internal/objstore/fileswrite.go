@@ -32,7 +32,7 @@ func makeDirs(dir, root string) error {
 	} else if err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(dir))
+	return SyncDir(filepath.Dir(dir))
 }
 
 func (f files) Put(ctx context.Context, location string, body io.Reader) error {
@@ -78,13 +78,16 @@ func (f files) write(
 	if _, err := io.Copy(temp, &contextReader{ctx, body}); err != nil {
 		return err
 	}
-	if err := errors.Join(temp.Chmod(0o644), temp.Sync(), temp.Close()); err != nil {
+	if !f.private { // A temporary file begins as private.
+		err = temp.Chmod(0o644)
+	}
+	if err := errors.Join(err, temp.Sync(), temp.Close()); err != nil {
 		return err
 	}
 	if err := place(temp.Name(), name); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return SyncDir(dir)
 }
 
 // withoutTempName replaces the random name of a temporary file in an error by the object's. Callers compare texts to
@@ -112,8 +115,8 @@ func (s *contextReader) Read(p []byte) (int, error) {
 	return s.r.Read(p)
 }
 
-// syncDir makes a new name survive a power cut.
-func syncDir(dir string) error {
+// SyncDir makes a new name survive a power cut.
+func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -33,19 +34,34 @@ type Period struct {
 func FindLeftovers(ctx context.Context, s Store, folder string, period Period) (Leftovers, error) {
 	switch s := s.(type) {
 	case files:
-		return s.leftovers(folder, period.WrittenBefore)
+		names, err := unfinishedFiles(folder, period.WrittenBefore)
+		return Leftovers{Unfinished: len(names)}, err
 	case *bucket:
 		return s.leftovers(ctx, folder, period)
 	}
 	return Leftovers{}, ErrLeftoversUnknown
 }
 
-func (f files) leftovers(folder string, before time.Time) (l Leftovers, _ error) {
+// RemoveUnfinished deletes what killed writers have left in a folder of a directory, which nobody may be writing to. It
+// does nothing in a bucket.
+func RemoveUnfinished(folder string) error {
+	if _, isDirectory := Directory(folder); !isDirectory {
+		return nil
+	}
+
+	names, err := unfinishedFiles(folder, time.Now())
+	for _, name := range names {
+		err = errors.Join(err, os.Remove(name))
+	}
+	return err
+}
+
+func unfinishedFiles(folder string, before time.Time) (names []string, _ error) {
 	root, err := path(folder)
 	if err != nil {
-		return l, wrap("list", folder, err)
+		return nil, wrap("list", folder, err)
 	}
-	err = filepath.WalkDir(root, func(_ string, d fs.DirEntry, err error) error {
+	err = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
@@ -53,11 +69,11 @@ func (f files) leftovers(folder string, before time.Time) (l Leftovers, _ error)
 			return err
 		}
 		if info, err := d.Info(); err == nil && info.ModTime().Before(before) { // an error: the write has just ended
-			l.Unfinished++
+			names = append(names, name)
 		}
 		return nil
 	})
-	return l, wrap("list", folder, err)
+	return names, wrap("list", folder, err)
 }
 
 func (b *bucket) leftovers(ctx context.Context, folder string, period Period) (l Leftovers, _ error) {

@@ -15,8 +15,8 @@ import (
 // rangeBytes is the most that one request reads.
 const rangeBytes = 8 << 20
 
-// errChanged is an object that is gone, or shorter than it was.
-var errChanged = errors.New("the object has changed")
+// ErrChanged is an object that is gone, or shorter than it was.
+var ErrChanged = errors.New("the object has changed")
 
 // content is the bytes of a file, in memory or in a store.
 type content interface {
@@ -44,7 +44,7 @@ func (o object) ReadAt(p []byte, off int64) (int, error) {
 	case err == nil:
 		return len(p), nil
 	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, objstore.ErrShort):
-		return 0, errChanged
+		return 0, ErrChanged
 	}
 	return 0, err
 }
@@ -54,10 +54,16 @@ func stream(c content) io.Reader {
 	return bufio.NewReaderSize(io.NewSectionReader(c, 0, c.Size()), int(min(c.Size(), rangeBytes)))
 }
 
-func newChecksum() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) }
+// Stream reads an object of a known size. Its reads fail with ErrChanged if the store no longer has that many bytes.
+func Stream(ctx context.Context, p movestate.Place, name string, size int64) io.Reader {
+	return stream(openObject(ctx, p, name, size))
+}
+
+// NewChecksum returns the checksum by which copies are compared, CRC-32C. Backups store it.
+func NewChecksum() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) }
 
 func checksum(c content) (uint32, error) {
-	sum := newChecksum()
+	sum := NewChecksum()
 	_, err := io.Copy(sum, stream(c))
 	return sum.Sum32(), err
 }

@@ -19,11 +19,22 @@ import (
 // errLacksChild is a manifest or list that cannot be translated, because a file in it was not copied.
 var errLacksChild = errors.New("a file that it names is missing")
 
+// CopyOptions adapt the copying of files to their source. All are optional.
+type CopyOptions struct {
+	// Check is given the checksum of each file as it was read. If it returns ErrChanged, the file counts as missing.
+	Check func(name string, checksum uint32) error
+	// Link gives the target a file that holds no paths, in place of a copy.
+	Link func(name string) error
+	// AllowGaps lets tables refer to data files that are missing.
+	AllowGaps bool
+}
+
 // copier writes a plan's files to the target, and reads each one back.
 type copier struct {
 	source, target movestate.Place
 	progress       *Progress
 	checkRun       func(context.Context) error // precedes each file, so that a canceled move stops uploading
+	options        CopyOptions
 	// compared has the source's objstore.Object, by name, of the replaceable files that this run has verified.
 	compared sync.Map
 	// found has the names of the files that this run has found in the target, other than by a listing.
@@ -32,7 +43,7 @@ type copier struct {
 
 // copyAll goes through the files by role, so that a manifest or a list can record the new lengths of its files.
 func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
-	err := forEach(ctx, slices.Collect(maps.Values(p.files)), func(ctx context.Context, f *file) (err error) {
+	err := ForEach(ctx, slices.Collect(maps.Values(p.files)), func(ctx context.Context, f *file) (err error) {
 		if c.isVerified(f, present) {
 			f.copied, err = c.exists(ctx, f.name)
 		}
@@ -50,10 +61,10 @@ func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
 			size += f.listed.Size
 		}
 	}
-	c.progress.begin("copying", files, size)
+	c.progress.Begin("copying", files, size)
 
 	for role := range roleChain + 1 {
-		err := forEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error {
+		err := ForEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error {
 			if f.copied {
 				return nil
 			}
@@ -61,7 +72,7 @@ func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
 				return err
 			}
 
-			defer c.progress.advance(f.listed.Size)
+			defer c.progress.Advance(1, f.listed.Size)
 			return c.copyOrSkip(ctx, p, f, present)
 		})
 		if err != nil {
@@ -112,7 +123,7 @@ func (f *file) isReplaceable() bool { return !f.isOfTable() && !strings.HasSuffi
 // copyOrSkip copies a file, unless the source has deleted or replaced it, or one that it names, during the pass.
 func (c *copier) copyOrSkip(ctx context.Context, p *plan, f *file, present listing) error {
 	err := c.copy(ctx, p, f, present)
-	f.missing = errors.Is(err, errChanged)
+	f.missing = errors.Is(err, ErrChanged)
 	if f.missing || errors.Is(err, errLacksChild) {
 		// An unverified copy must not outlast the pass, or the next one would trust it.
 		c.found.Delete(f.name)
@@ -131,41 +142,72 @@ func (c *copier) copyOrSkip(ctx context.Context, p *plan, f *file, present listi
 	return nil
 }
 
-// copy makes sure that the target has a file's translation. An interrupted run may have written it already.
+// copy makes sure that the target has a file's translation.
 func (c *copier) copy(ctx context.Context, p *plan, f *file, present listing) error {
+	if c.options.Link != nil && f.role <= tables.RoleData {
+		f.size = f.listed.Size
+		f.copied = true
+		return c.options.Link(f.name)
+	}
+
 	content, err := c.translate(ctx, p, f)
 	if err != nil {
 		return err
 	}
 	f.size = content.Size()
 
+	sum, err := c.write(ctx, f, content, present)
+	if err == nil {
+		err = c.checkSource(ctx, f, sum)
+	}
+	f.copied = err == nil
+	return err
+}
+
+// write stores content and reads it back, and returns its checksum. An interrupted run may have stored it already.
+func (c *copier) write(ctx context.Context, f *file, content content, present listing) (uint32, error) {
 	if existing, exists := present[f.name]; exists && existing.Size == f.size && f.size > 0 {
 		want, err := checksum(content)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		f.copied, err = c.targetHas(ctx, f, want)
-		if f.copied || err != nil {
-			return err
+		has, err := c.targetHas(ctx, f, want)
+		if has || err != nil {
+			return want, err
 		}
 	}
 
-	want := newChecksum()
+	want := NewChecksum()
 	if err := c.target.Store.Put(ctx, c.target.Folder+f.name, io.TeeReader(stream(content), want)); err != nil {
-		return err
+		return 0, err
 	}
 	c.progress.wrote(f.size)
 
-	f.copied, err = c.targetHas(ctx, f, want.Sum32())
-	if err == nil && !f.copied {
+	has, err := c.targetHas(ctx, f, want.Sum32())
+	if err == nil && !has {
 		err = errors.New("the target returns other bytes than were written")
 	}
-	return err
+	return want.Sum32(), err
+}
+
+// checkSource applies CopyOptions.Check, given the checksum of a file's translation.
+func (c *copier) checkSource(ctx context.Context, f *file, sum uint32) (err error) {
+	if c.options.Check == nil || f.role == roleChain {
+		return nil
+	}
+
+	if f.role > tables.RoleData {
+		sum, err = checksum(openObject(ctx, c.source, f.name, f.listed.Size))
+		if err != nil {
+			return err
+		}
+	}
+	return c.options.Check(f.name, sum)
 }
 
 func (c *copier) targetHas(ctx context.Context, f *file, want uint32) (bool, error) {
 	got, err := checksum(openObject(ctx, c.target, f.name, f.size))
-	if errors.Is(err, errChanged) {
+	if errors.Is(err, ErrChanged) {
 		return false, nil
 	}
 	return err == nil && got == want, err
@@ -189,7 +231,11 @@ func (c *copier) translate(ctx context.Context, p *plan, f *file) (content, erro
 	if err != nil {
 		return nil, err
 	}
-	translated, err := f.table.List(f.role, data, func(location string, _ tables.Role) (int64, error) {
+	translated, err := f.table.List(f.role, data, func(location string, role tables.Role) (int64, error) {
+		if role == tables.RoleData && c.options.AllowGaps {
+			return 0, nil // The length of a data file does not change.
+		}
+
 		name, _ := f.table.nameOf(location) // the planner has checked it
 		child := p.files[name]
 		if child == nil || !child.copied {

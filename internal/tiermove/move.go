@@ -102,7 +102,7 @@ func (m *Mover) copyUntilStopped(ctx context.Context) error {
 			lastPass = time.Now()
 		}
 
-		m.Progress.begin("waiting for "+running+" to stop", 0, 0)
+		m.Progress.Begin("waiting for "+running+" to stop", 0, 0)
 		if !wait.Sleep(ctx, stopPoll) {
 			return ctx.Err()
 		}

@@ -74,7 +74,7 @@ func (m *Mover) missingError(name string) error {
 
 // pass copies what the target lacks, and deletes what the source no longer needs, since that may have been erased.
 func (m *Mover) pass(ctx context.Context, withMetadata bool) (*plan, error) {
-	m.Progress.begin("reading the tables", 0, 0)
+	m.Progress.Begin("reading the tables", 0, 0)
 	p, err := m.planner.plan(ctx, withMetadata)
 	if err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func prune(ctx context.Context, target movestate.Place, present listing, p *plan
 	if err := target.Store.Delete(ctx, objects); err != nil {
 		return err
 	}
-	return forEach(ctx, slices.Collect(maps.Keys(folders)), func(ctx context.Context, folder string) error {
+	return ForEach(ctx, slices.Collect(maps.Keys(folders)), func(ctx context.Context, folder string) error {
 		return target.Store.Clear(ctx, target.Folder+folder+"/")
 	})
 }
@@ -171,8 +171,8 @@ func prune(ctx context.Context, target movestate.Place, present listing, p *plan
 // topFolder returns the first folder in a name, or "".
 func topFolder(name string) string { return name[:max(0, strings.IndexByte(name, '/'))] }
 
-// forEach calls do for several items at a time, until it fails.
-func forEach[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
+// ForEach calls do for several items at a time, until it fails.
+func ForEach[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(filesAtOnce)
 	for _, item := range items {

@@ -60,6 +60,18 @@ func (p *plan) add(f file) {
 	}
 }
 
+// addRoots adds files of a table, given by their locations.
+func (p *plan) addRoots(t *table, roots map[string]tables.Role) error {
+	for location, role := range roots {
+		name, err := t.nameOf(location)
+		if err != nil {
+			return err
+		}
+		p.add(file{name: name, role: role, table: t})
+	}
+	return nil
+}
+
 func (p *plan) withRole(role tables.Role) (files []*file) {
 	for _, f := range p.files {
 		if f.role == role && !f.missing {

@@ -25,6 +25,8 @@ var ownFolder = regexp.MustCompile(`^(_\w+|\w+-[0-9a-f]{8}-[0-9a-f]{8})$`)
 type planner struct {
 	source       movestate.Place
 	targetFolder string
+	// addMore can add further files of a table to a plan. It may be nil.
+	addMore func(context.Context, *plan, *table, *remote.Found) error
 
 	mu         sync.Mutex // guards references and the plan that is being made
 	references map[string][]unique.Handle[reference]
@@ -42,11 +44,11 @@ func (pl *planner) plan(ctx context.Context, withMetadata bool) (*plan, error) {
 
 	p := &plan{files: map[string]*file{}}
 	folders = slices.DeleteFunc(folders, func(name string) bool { return !remote.MayHoldTable(name) })
-	err = forEach(ctx, folders, func(ctx context.Context, folder string) error {
+	err = ForEach(ctx, folders, func(ctx context.Context, folder string) error {
 		return pl.addTable(ctx, p, folder, withMetadata)
 	})
 	for role := tables.RoleHiddenList; role >= tables.RoleManifest && err == nil; role-- {
-		err = forEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error { return pl.expand(ctx, p, f) })
+		err = ForEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error { return pl.expand(ctx, p, f) })
 	}
 	if err != nil {
 		return nil, err
@@ -78,9 +80,12 @@ func (pl *planner) addTable(ctx context.Context, p *plan, folder string, withMet
 		return nil
 	}
 
+	t := &table{tables.NewRelocation(found.Location, pl.targetFolder+folder), pl.targetFolder}
 	if err == nil {
-		t := &table{tables.NewRelocation(found.Location, pl.targetFolder+folder), pl.targetFolder}
 		err = pl.addVersion(p, t, found.State, withMetadata)
+	}
+	if err == nil && pl.addMore != nil {
+		err = pl.addMore(ctx, p, t, found)
 	}
 	if err != nil {
 		return fmt.Errorf("table %s: %w", found.Name, err)
@@ -97,12 +102,8 @@ func (pl *planner) addVersion(p *plan, t *table, state *tables.State, withMetada
 	pl.mu.Lock()
 	defer pl.mu.Unlock()
 	p.tables++
-	for location, role := range state.Roots() {
-		name, err := t.nameOf(location)
-		if err != nil {
-			return err
-		}
-		p.add(file{name: name, role: role, table: t})
+	if err := p.addRoots(t, state.Roots()); err != nil {
+		return err
 	}
 
 	if withMetadata {

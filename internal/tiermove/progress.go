@@ -2,14 +2,14 @@ package tiermove
 
 import "sync"
 
-// Status is what a Mover is doing. The totals are 0 unless it copies.
+// Status is what a move, a backup or a restore is doing. The totals are 0 unless it copies.
 type Status struct {
 	Activity          string
 	Files, TotalFiles int64
 	Bytes, TotalBytes int64
 }
 
-// Progress counts a Mover's work. It is safe for concurrent use.
+// Progress counts their work. It is safe for concurrent use.
 type Progress struct {
 	mu     sync.Mutex
 	status Status
@@ -23,16 +23,26 @@ func (p *Progress) Status() Status {
 	return p.status
 }
 
-func (p *Progress) begin(activity string, files, bytes int64) {
+// Begin starts an activity.
+func (p *Progress) Begin(activity string, files, bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.status = Status{Activity: activity, TotalFiles: files, TotalBytes: bytes}
 }
 
-func (p *Progress) advance(bytes int64) {
+// Expect adds to the totals of the current activity.
+func (p *Progress) Expect(files, bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.status.Files++
+	p.status.TotalFiles += files
+	p.status.TotalBytes += bytes
+}
+
+// Advance counts finished work.
+func (p *Progress) Advance(files, bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.status.Files += files
 	p.status.Bytes += bytes
 }
 

@@ -43,6 +43,8 @@ type Move struct {
 	// Former lists the namespace's folders in all earlier stores. The last one is the source.
 	Former []string `json:"former"`
 	To     string   `json:"to"` // the namespace's folder in the target
+	// Imported means that the tier came from a copy of the source, such as a backup. The source may still be in use.
+	Imported bool `json:"imported,omitempty"`
 }
 
 // From returns the namespace's folder in the source.
@@ -122,6 +124,9 @@ func (p Place) Arrival(ctx context.Context) (*Move, error) {
 	}
 
 	opened, err := p.Read(ctx, Opened)
+	if opened == nil && err == nil && arriving.Imported {
+		return nil, fmt.Errorf("%w: the restore to %s is unfinished: repeat 'korvet backup restore'", ErrWrongStore, PathOf(p.Folder))
+	}
 	if opened == nil && err == nil {
 		err = fmt.Errorf("%w: the move from %s to %s is unfinished: run 'korvet tables move' with --finish or --cancel, "+
 			"and with the settings of the former store",

@@ -1,0 +1,150 @@
+package datadir
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/tiermove"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
+)
+
+// Tables refer to their files by absolute paths. After the data directory was renamed or copied, each namespace's folder
+// is therefore built again in nextFolder, with hard links to the data files, and then exchanged for the old one. Nothing
+// at the recorded path is read or changed, because the original may still run there.
+const (
+	nextFolder     = ".relocating"
+	replacedFolder = ".replaced"
+)
+
+// relocate makes the tables refer to the tier's present directory.
+func (t *localTier) relocate(ctx context.Context, log *slog.Logger) error {
+	if t.recorded == "" {
+		return nil
+	}
+	folders, err := os.ReadDir(t.dir)
+	if err != nil {
+		return err
+	}
+
+	files, _ := movestate.Directory(ctx, t.location())
+	for _, folder := range folders {
+		if folder.Type().IsRegular() || folder.Name() == "lost+found" {
+			continue
+		}
+		if err := t.relocateNamespace(ctx, files.Store, folder.Name(), log); err != nil {
+			return fmt.Errorf("the data directory was moved or copied, and its tables in %s cannot follow: %w; if they "+
+				"are damaged, make %s a symbolic link to that folder until 'korvet tables repair' has run", t.dir, err, t.recorded)
+		}
+	}
+
+	if !config.IsTablePath(t.dir) {
+		return nil
+	}
+	err = t.record(ctx, files.Store)
+	t.recorded = t.dir
+	return err
+}
+
+func (t *localTier) relocateNamespace(ctx context.Context, files objstore.Store, namespace string, log *slog.Logger) error {
+	here := movestate.Place{Store: files, Folder: t.location() + "/" + namespace + "/"}
+	arrival, err := here.Check(ctx)
+	if err != nil && (t.recorded == t.dir || errors.Is(err, movestate.ErrWrongStore)) {
+		return nil // The broker reports that if it is to use the folder.
+	}
+	if err != nil {
+		return err
+	}
+
+	// The last arrival names the tables' folder even if a crash has kept the path from being recorded.
+	if arrival == nil {
+		arrival = &movestate.Move{To: "file://" + t.recorded + "/" + namespace + "/"}
+	}
+	if objstore.Plain(arrival.To) == objstore.Plain(here.Folder) || (arrival.ID == "" && !t.hasTables(namespace)) {
+		return nil
+	}
+	if !config.IsTablePath(t.dir) {
+		return errors.New("its path has characters that tables cannot use")
+	}
+
+	log.Info("the data directory was moved or copied: updating the paths in its tables", "from", arrival.To, "to", here.Folder)
+	next := t.location() + "/" + nextFolder + "/" + namespace + "/"
+	relocation := tiermove.Import{
+		Source:  movestate.Place{Store: objstore.Rebase(files, arrival.To, here.Folder), Folder: arrival.To},
+		Target:  movestate.Place{Store: objstore.Rebase(files, here.Folder, next), Folder: here.Folder},
+		Earlier: arrival.Former, ID: rand.Text(), Progress: new(tiermove.Progress),
+	}
+	relocation.Link = func(name string) error { return linkObject(here.Folder+name, next+name) }
+
+	_, err = relocation.Run(ctx)
+	if err == nil {
+		err = t.exchange(namespace)
+	}
+	return errors.Join(err, t.undoRelocation())
+}
+
+func linkObject(from, to string) error {
+	from, _ = objstore.Directory(from) // Both are file: locations.
+	to, _ = objstore.Directory(to)
+	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+		return err
+	}
+	return os.Link(from, to)
+}
+
+// exchange replaces a namespace's folder with the one in nextFolder.
+func (t *localTier) exchange(namespace string) error {
+	current := filepath.Join(t.dir, namespace)
+	next := filepath.Join(t.dir, nextFolder, namespace)
+	replaced := filepath.Join(t.dir, replacedFolder, namespace)
+
+	// The links must be on disk before the files lose their other names.
+	err := filepath.WalkDir(next, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return err
+		}
+		return objstore.SyncDir(path)
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := os.MkdirAll(filepath.Dir(replaced), 0o755); err != nil {
+		return err
+	}
+	if err := os.Rename(current, replaced); err != nil {
+		return err
+	}
+	if err := os.Rename(next, current); err != nil {
+		return err
+	}
+	return objstore.SyncDir(t.dir)
+}
+
+// undoRelocation takes back an exchange that was interrupted, and removes the working folders.
+func (t *localTier) undoRelocation() error {
+	if t.recorded == "" {
+		return nil
+	}
+
+	replaced := filepath.Join(t.dir, replacedFolder)
+	folders, _ := os.ReadDir(replaced) // It exists only during an exchange.
+	for _, folder := range folders {
+		current := filepath.Join(t.dir, folder.Name())
+		_, err := os.Lstat(current)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = os.Rename(filepath.Join(replaced, folder.Name()), current)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return errors.Join(os.RemoveAll(replaced), os.RemoveAll(filepath.Join(t.dir, nextFolder)))
+}

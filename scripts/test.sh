@@ -5,7 +5,7 @@
 #     system     with -short, the slow packages: the remote tier, the storage worker, the commands and test/production
 #     skipped    what the last runs of quick and system skipped
 #     SUITE      a directory in test/, such as faults
-#   main-job     on real servers: from a producer to a query, a small Redis, a crash of the primary, and the releases' data
+#   main-job     on real servers: from a producer to a query, a small Redis, a crashed primary, a backup and the releases' data
 #   race         the concurrent packages with the race detector
 #   race-model   test/model with the race detector
 #   newer-redis  what Debian's Redis cannot show
@@ -112,6 +112,7 @@ run_main_job() {
   go_test "$lean" -run 'Guard|Exact|AfterManyRows' ./internal/query/engine
   go_test -run '^TestMoreThanRedisHoldsPassesThroughBothTiers$' ./test/production
   go_test -run '^TestWritesGoOnWhenThePrimaryCrashes$' ./test/replicated
+  go_test -run '^TestABackupUnderTrafficIsRestoredAtAnotherPath$' ./test/backup
   go_test -run '^TestFormat.*OpensWhole$' ./test/upgrade
 }
 
@@ -131,6 +132,8 @@ run_newer_redis() {
     go_test -parallel 1 -run '^TestRedisUpgrade' ./test/replicated || status=$?
   KORVET_TEST_REDIS_UPGRADES="$oldest:$newer $valkey:$newest $newest:$valkey" \
     go_test -run '^TestRedisUpgradeCannotBeUndone' ./test/replicated || status=$?
+  KORVET_TEST_REDIS_UPGRADES="$oldest:$newer $older:$newest $older:$valkey" \
+    go_test -run '^TestABackupNeedsARedis' ./test/backup || status=$?
   return "$status"
 }
 

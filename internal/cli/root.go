@@ -132,7 +132,7 @@ func newRoot(e *env) *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(newServer(e), newWorker(e), newDemo(e), newConfig(e), newTopics(e), newGroups(e), newACLs(e),
 		newUsers(e), newMigrate(e), newRedis(e), newCluster(e), newTables(e), newRecover(e), newUpgrade(e),
-		newVersion(e), newHealthcheck(e))
+		newBackup(e), newVersion(e), newHealthcheck(e))
 	root.AddCommand(newProduce(e), newConsume(e), newSQL(e), newDuckDB(e), newSchemas(e), newDoctor(e), newProfile(e))
 	root.SetVersionTemplate(versionLine())
 	useCommonParsers(root)

@@ -31,6 +31,7 @@ var namesInstallation = regexp.MustCompile(
 // redisFlags select the settings of a command that works on Redis or the store directly.
 type redisFlags struct {
 	file, uri string
+	values    *config.Values // of the settings that were loaded last
 }
 
 func (f *redisFlags) define(flags *pflag.FlagSet) {
@@ -140,10 +141,11 @@ func (f *redisFlags) loadFile(e *env, file string) (*config.Config, error) {
 	if f.uri != "" {
 		flags = append(slices.Clip(flags), "--korvet.redis.uri="+f.uri, "--korvet.storage.local.redis.uri="+f.uri)
 	}
-	c, _, err := e.loadConfig(file, flags)
+	c, values, err := e.loadConfig(file, flags)
 	if err != nil {
 		return nil, err
 	}
+	f.values = values
 
 	c, warning := datadir.Locate(*c)
 	if warning != "" {

@@ -199,6 +199,10 @@ func printErasure(out io.Writer, r *erase.Report, asJSON bool) error {
 		}
 	}
 
+	for _, place := range r.Backups {
+		fmt.Fprintf(out, "\nThe backups in %s keep the rows until backups from after the erasure have replaced them all.\n", place)
+	}
+
 	if !r.Complete {
 		return nil
 	}

@@ -1,12 +1,10 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,15 +12,11 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/tiermove"
-	"github.com/korvet-io/korvet/internal/wait"
 )
-
-// moveLogInterval is how often a move prints its progress if standard error is no terminal.
-const moveLogInterval = 10 * time.Second
 
 type moveFlags struct {
 	redisFlags
-	to, toConfig                        string
+	to                                  otherStore
 	finish, cancel, assumeStopped, json bool
 }
 
@@ -52,8 +46,8 @@ Run it as the brokers' user, with their present settings. See docs/guides/growin
 
 	flags := cmd.Flags()
 	f.define(flags)
-	flags.StringVar(&f.to, "to", "", "the new korvet.storage.remote.path, a `location` that the present S3 settings reach")
-	flags.StringVar(&f.toConfig, "to-config", "",
+	flags.StringVar(&f.to.location, "to", "", "the new korvet.storage.remote.path, a `location` that the present S3 settings reach")
+	flags.StringVar(&f.to.file, "to-config", "",
 		"YAML `file` with the target's korvet.storage.remote.path and S3 settings; variables and flags do not override it")
 	flags.BoolVar(&f.finish, "finish", false, "wait until the cluster has stopped, and switch to the target")
 	flags.BoolVar(&f.assumeStopped, "assume-stopped", false,
@@ -65,7 +59,7 @@ Run it as the brokers' user, with their present settings. See docs/guides/growin
 
 func (f *moveFlags) validate() error {
 	switch {
-	case (f.to == "") == (f.toConfig == ""):
+	case !f.to.isNamedOnce():
 		return errors.New("give the target with either --to or --to-config")
 	case f.cancel && (f.finish || f.json):
 		return errors.New("--cancel cannot be combined with --finish or --json")
@@ -77,27 +71,15 @@ func (f *moveFlags) validate() error {
 
 // target returns the settings of the store to move to.
 func (f *moveFlags) target(e *env, present *config.Config) (*config.Remote, error) {
-	sources := config.Sources{File: f.toConfig, Warn: e.warn}
-	if f.to != "" {
-		sources = config.Sources{NoFile: true, Flags: []string{"--" + backend.RemotePathSetting + "=" + f.to}}
-	}
-	c, _, err := config.Load(sources)
+	c, err := f.to.load(e, present)
 	if err != nil {
-		return nil, fmt.Errorf("read the target: %w", err)
+		return nil, err
 	}
 
-	target := &c.Storage.Remote
-	if target.Path == "" {
-		return nil, fmt.Errorf("%q does not set %s", cmp.Or(f.toConfig, f.to), backend.RemotePathSetting)
-	}
 	if c.Namespace != present.Namespace && c.Namespace != config.Defaults().Namespace {
 		return nil, fmt.Errorf("a move cannot change korvet.namespace from %s to %s", present.Namespace, c.Namespace)
 	}
-
-	if f.to != "" {
-		target.S3 = present.Storage.Remote.S3
-	}
-	return target, nil
+	return &c.Storage.Remote, nil
 }
 
 func (f *moveFlags) run(ctx context.Context, e *env) error {
@@ -130,7 +112,7 @@ func (f *moveFlags) run(ctx context.Context, e *env) error {
 }
 
 func (f *moveFlags) move(ctx context.Context, e *env, mover *tiermove.Mover) (tiermove.Result, error) {
-	defer showMoveProgress(ctx, e, &mover.Progress)()
+	defer showCopyProgress(ctx, e, &mover.Progress)()
 	if !f.finish {
 		return mover.Copy(ctx)
 	}
@@ -139,35 +121,6 @@ func (f *moveFlags) move(ctx context.Context, e *env, mover *tiermove.Mover) (ti
 		fmt.Fprintf(e.err, "The copy is up to date. Now stop %s.\n", running)
 	}
 	return mover.Finish(ctx)
-}
-
-// showMoveProgress shows a status line, or without a terminal prints the status whenever it has changed.
-func showMoveProgress(ctx context.Context, e *env, p *tiermove.Progress) (stop func()) {
-	text := func() string {
-		s := p.Status()
-		if s.TotalFiles == 0 {
-			return cmp.Or(s.Activity, "checking the stores")
-		}
-		return fmt.Sprintf("%s: %d of %d files, %s of %s", s.Activity, s.Files, s.TotalFiles,
-			sizeText(s.Bytes), sizeText(s.TotalBytes))
-	}
-
-	line := e.startProgress("")
-	line.follow(text)
-	if line.terminal != nil {
-		return line.stop
-	}
-
-	ctx, stop = context.WithCancel(ctx)
-	go func() {
-		for printed := ""; wait.Sleep(ctx, moveLogInterval); {
-			if now := text(); now != printed {
-				fmt.Fprintln(e.err, now)
-				printed = now
-			}
-		}
-	}()
-	return stop
 }
 
 func printMove(out io.Writer, r tiermove.Result, asJSON bool) error {

@@ -18,8 +18,13 @@ func (b *Broker) AddArgs(args ...string) {
 // MoveArgs returns the arguments of korvet tables move. settings lead to the cluster, and target has the flags that its
 // brokers get afterwards.
 func MoveArgs(t testing.TB, settings, target []string) []string {
+	return slices.Clip(slices.Concat([]string{"tables", "move", "--to-config", SettingsFile(t, target)}, settings))
+}
+
+// SettingsFile writes flags to a YAML file, and returns its path.
+func SettingsFile(t testing.TB, flags []string) string {
 	var text []byte
-	for _, flag := range target {
+	for _, flag := range flags {
 		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		text = fmt.Appendf(text, "%s: %q\n", name, value)
 	}
@@ -28,7 +33,7 @@ func MoveArgs(t testing.TB, settings, target []string) []string {
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return slices.Clip(slices.Concat([]string{"tables", "move", "--to-config", file}, settings))
+	return file
 }
 
 // MoveTier copies a cluster's tier, stops its brokers and finishes the move. Their next start uses the target.

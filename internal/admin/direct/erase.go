@@ -18,21 +18,28 @@ func (s *Storage) EraseTarget(ctx context.Context, name, version string) (*erase
 	if err != nil {
 		return nil, err
 	}
+	backups, err := s.Metadata(version).BackupTargets(ctx)
+	if err != nil {
+		return nil, err
+	}
 
 	shared := &s.cfg.Storage.Shared
 	return &erase.Target{
 		Client: erasure.Client{Namespace: s.cfg.Namespace, Topic: t.Topic, Table: t.Table, Messages: s.Messages},
 		Topics: t.allTopics, Store: s.Store, Folder: s.Settings.NamespaceFolder(), Servers: s.messageServers,
-		UploadEpoch: shared.UploadEpoch, L0Grace: shared.Grace,
+		UploadEpoch: shared.UploadEpoch, L0Grace: shared.Grace, Backups: backups,
 	}, nil
 }
 
 // Schemas returns the registry's schemas, including those that only the store still has.
-func (s *Storage) Schemas() schema.Subjects {
-	return schemastore.New(s.Redis, schemastore.Options{
-		Namespace: s.cfg.Namespace, Timeout: s.cfg.Redis.Timeout, Log: slog.New(slog.DiscardHandler),
-		Archive: schemastore.NewArchive(s.Store, s.Settings.NamespaceFolder()),
-	}).Archived()
+func (s *Storage) Schemas() schema.Subjects { return s.schemaStore().Archived() }
+
+func (s *Storage) schemaStore() *schemastore.Store {
+	o := schemastore.Options{Namespace: s.cfg.Namespace, Timeout: s.cfg.Redis.Timeout, Log: slog.New(slog.DiscardHandler)}
+	if s.Store != nil {
+		o.Archive = schemastore.NewArchive(s.Store, s.Settings.NamespaceFolder())
+	}
+	return schemastore.New(s.Redis, o)
 }
 
 // messageServers lists the primaries and replicas of the Redis for messages.

@@ -67,6 +67,7 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.opened(direct.OpenStorage, d.lostRecords),
 		d.ignoredSnapshot,
 		d.opened(direct.OpenMetadata, d.recovery),
+		d.opened(openRedis, d.backups),
 		d.damagedEnds,
 		d.foreignFiles,
 		d.opened(direct.OpenMetadata, d.columns),

@@ -68,6 +68,7 @@ type Report struct {
 	Searched    bool         `json:"searched"`        // the table's records were compared with Options.Searches
 	Proven      bool         `json:"search_proven"`   // each has matched where rows were deleted
 	Remaining   []Remainder  `json:"remaining"`
+	Backups     []string     `json:"backups"` // the places with backups, which an erasure does not reach
 }
 
 // Options adjust an erasure.
@@ -87,11 +88,16 @@ type Target struct {
 	// Servers returns the Redis servers that hold records, primaries first.
 	Servers              func(context.Context) ([]erasure.Server, error)
 	UploadEpoch, L0Grace time.Duration
+	Backups              []metadata.BackupTarget
 }
 
 // Run requests an erasure and waits for it. If ctx ends first, the worker continues, and the report says how far it is.
 func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
-	r := &Report{Topic: t.Topic.Name, RedisFiles: []string{}, Remaining: []Remainder{}}
+	r := &Report{Topic: t.Topic.Name, RedisFiles: []string{}, Remaining: []Remainder{}, Backups: []string{}}
+	for _, target := range t.Backups {
+		r.Backups = append(r.Backups, target.String())
+	}
+
 	places := &survey{Target: t, options: &o, checks: newChecks(o.Searches), report: r}
 	proceed, err := places.trySearch(ctx)
 	if !proceed {

@@ -1,0 +1,213 @@
+package direct
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/backup/repository"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/metadata"
+	recoveryfile "github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/wait"
+)
+
+const (
+	// snapshotLimit bounds the wait for a member to catch up, and for a rewrite or snapshot that Redis is writing.
+	snapshotLimit = 15 * time.Minute
+	markPoll      = 20 * time.Millisecond
+
+	otherWays = "see 'Installations that need another way' in docs/guides/backup.md"
+)
+
+// CreateBackup copies the running installation of the settings. given are the settings to note in the backup.
+func CreateBackup(
+	ctx context.Context, c *config.Config, given map[string]string, to *config.Remote, o backup.CreateOptions,
+) (*backup.Created, error) {
+	if err := checkBackupSource(c); err != nil {
+		return nil, err
+	}
+	if err := checkBackupTarget(c, to, o.Warn); err != nil {
+		return nil, err
+	}
+	s, err := openWithOptionalStore(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+
+	creation := &backup.Creation{Redis: s.backupRedis(), Snapshot: s.snapshot, CreateOptions: o}
+	if s.Store != nil {
+		creation.Store = s.Place()
+	}
+	creation.Origin, err = s.origin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	creation.Origin.Settings = given
+
+	creation.Repository, err = repository.Create(ctx, to.Path, backend.StoreOptions(&to.S3))
+	if err != nil {
+		return nil, fmt.Errorf("open the target: %w", err)
+	}
+	warnIfPublic(creation.Repository, o.Warn)
+	creation.CheckRoom = func(bytes int64) error { return checkRoom(c, creation.Repository, bytes) }
+	return creation.Run(ctx)
+}
+
+func openWithOptionalStore(ctx context.Context, c *config.Config) (*Storage, error) {
+	if c.Storage.Remote.Path == "" {
+		return OpenRedis(c)
+	}
+	return OpenStorage(ctx, c)
+}
+
+func (s *Storage) backupRedis() backup.Redis {
+	return backup.Redis{Metadata: s.Metadata(""), Messages: s.Messages}
+}
+
+// checkOneRedis fails unless one snapshot of Redis and the store's files are all of an installation.
+func checkOneRedis(c *config.Config) error {
+	same, err := backend.SameRedis(c)
+	switch {
+	case err != nil:
+		return err
+	case c.Redis.Cluster || !same:
+		return errors.New("a Redis Cluster, or a second Redis for records, has no snapshot of one moment: " + otherWays)
+	case c.Storage.Remote.Catalog.Type != "korvet":
+		return errors.New("an external catalog owns the tables' versions and locations: " + otherWays)
+	}
+	return nil
+}
+
+func checkBackupSource(c *config.Config) error {
+	_, childRuns := datadir.RunningChild(*c)
+	switch {
+	case backend.AwaitsChild(c.Redis):
+		return errors.New("the broker is not running, or its data directory belongs to another user: run this as its user " +
+			"while it runs; if it is stopped, you can copy its data directory and its store with any tool")
+	case c.Redis.Peers.Enabled() && !(childRuns && datadir.IsMember(c)):
+		return errors.New("a replicated cluster is backed up on any running member, as the broker's user")
+	}
+	return checkOneRedis(c)
+}
+
+// origin describes the installation, and checks that the settings name its store.
+func (s *Storage) origin(ctx context.Context) (o repository.Origin, _ error) {
+	installation, err := metadata.ReadInstallation(ctx, s.Redis, s.cfg.Namespace)
+	if err != nil {
+		return o, err
+	}
+	if installation.Incomplete() || installation.Recovering {
+		return o, fmt.Errorf("the Redis at %s holds no whole installation: run 'korvet doctor'", backend.RedisAddress(s.cfg.Redis))
+	}
+	if installation.Format > metadata.NewestFormat {
+		return o, fmt.Errorf("the storage format %d needs a later release of korvet", installation.Format)
+	}
+
+	o = repository.Origin{
+		ClusterID: installation.ClusterID, Generation: installation.Generation, StorageFormat: installation.Format,
+		Namespace: s.cfg.Namespace, Database: s.primary().DB,
+	}
+	if s.Store == nil {
+		return o, nil // A table in Redis stops the backup.
+	}
+
+	o.Folder = s.Place().Folder
+	if err := s.checkStore(ctx); err != nil {
+		return o, err
+	}
+	arrival, err := s.Place().Arrival(ctx)
+	if arrival != nil {
+		o.Earlier = arrival.Former
+	}
+	return o, err
+}
+
+// checkStore fails if the tier has left the store, or if an empty store stands in its place.
+func (s *Storage) checkStore(ctx context.Context) error {
+	if err := s.Follower().Check(ctx); err != nil {
+		return err
+	}
+	label, err := recoveryfile.Redis{Client: s.Redis, Namespace: s.cfg.Namespace}.LabelLocation(ctx)
+	if !strings.HasPrefix(label, s.Place().Folder) {
+		return err
+	}
+
+	if _, err := s.Store.Read(ctx, label); err != nil {
+		return fmt.Errorf("the store is down or not mounted: %w", err)
+	}
+	return nil
+}
+
+// snapshot implements backup.Creation.Snapshot.
+func (s *Storage) snapshot(ctx context.Context, mark string) (*redisproc.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, snapshotLimit)
+	defer cancel()
+	childURI, _ := datadir.RunningChild(*s.cfg)
+	if !s.cfg.Redis.Peers.Enabled() && childURI != s.cfg.Redis.URI {
+		return s.fetchSnapshot(ctx)
+	}
+
+	if err := awaitMark(ctx, withRedis(s.cfg, childURI), mark); err != nil {
+		return nil, fmt.Errorf("wait for this machine's Redis to catch up with the primary: %w", err)
+	}
+	dir, _ := datadir.Dir(s.cfg) // RunningChild has found it.
+	return redisproc.OpenSnapshot(ctx, dir)
+}
+
+// withRedis returns settings that lead to one server on this machine, which has no password and no replicas.
+func withRedis(c *config.Config, uri string) *config.Config {
+	local := *c
+	local.Redis = config.Defaults().Redis
+	local.Redis.URI = uri
+	local.Redis.Namespace = c.Namespace
+	local.Messages = local.Redis
+	return &local
+}
+
+func awaitMark(ctx context.Context, local *config.Config, mark string) error {
+	s, err := OpenRedis(local)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+
+	for {
+		found, err := backup.FindMark(ctx, s.Metadata(""), mark) // It fails while Redis loads a full copy.
+		if found != nil {
+			return nil
+		}
+		if !wait.Sleep(ctx, markPoll) {
+			return errors.Join(err, ctx.Err())
+		}
+	}
+}
+
+// primary returns the options of a connection to the current primary. Without a Cluster there is only one.
+func (s *Storage) primary() (o redisconn.Options) {
+	for address, node := range s.Redis.Nodes() {
+		o = redisconn.OptionsOf(node).At(address)
+	}
+	return o
+}
+
+// fetchSnapshot asks the primary of a Redis that korvet does not run.
+func (s *Storage) fetchSnapshot(ctx context.Context) (*redisproc.Snapshot, error) {
+	content, err := redisconn.FetchSnapshot(ctx, s.primary())
+	if _, refused := errors.AsType[resp.Error](err); refused {
+		return nil, fmt.Errorf("%w; use a Redis user with +sync +replconf, or for a hosted Redis %s", err, otherWays)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return redisproc.SnapshotOfRDB(content), nil
+}

@@ -1,0 +1,167 @@
+package direct
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/backup/repository"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+)
+
+// Restored is the result of Restore.
+type Restored struct {
+	repository.Summary
+	DataDir string   `json:"data_dir"`
+	Store   string   `json:"store"`   // "" if the backup has no remote tier
+	Skipped []string `json:"skipped"` // the damaged files that were left out
+}
+
+// restore is one run of Restore.
+type restore struct {
+	*backup.Restoration
+	cfg    *config.Config
+	dir    *datadir.Restore
+	binary string // of the Redis server
+}
+
+// Restore fills the data directory and the store of the settings from a backup. out is as in datadir.Options.
+func Restore(ctx context.Context, c config.Config, steps *backup.Restoration, out io.Writer) (_ *Restored, err error) {
+	r := &restore{Restoration: steps, cfg: &c}
+	if err := r.checkSettings(); err != nil {
+		return nil, err
+	}
+	r.binary, err = redisproc.System(out).Ensure(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.dir, err = datadir.OpenRestore(r.cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer r.dir.Close()
+
+	r.ID = r.dir.ID
+	if err := r.begin(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.ExtractRedis(ctx, r.dir.RedisDir()); err != nil {
+		return nil, err
+	}
+	skipped, err := r.runWithRedis(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	restored := &Restored{r.Manifest.Summary(), r.dir.Dir, c.Storage.Remote.Path, append([]string{}, skipped...)}
+	return restored, r.dir.Finish()
+}
+
+func (r *restore) checkSettings() error {
+	m := r.Manifest
+	lacksStore := r.cfg.Storage.Remote.Path == "" && !r.cfg.MayTierInDataDir()
+	switch {
+	case m.StorageFormat > metadata.NewestFormat:
+		return fmt.Errorf("the backup needs a later release of korvet, such as %q", m.CreatedBy)
+	case m.Namespace != r.cfg.Namespace:
+		return fmt.Errorf("a restore cannot change the namespace: set korvet.namespace to %q", m.Namespace)
+	case m.Folder != "" && lacksStore:
+		return fmt.Errorf("the backup has a remote tier: set %s to a new folder", backend.RemotePathSetting)
+	}
+	return checkOneRedis(r.cfg)
+}
+
+// begin marks the data directory, unless the store must be refused.
+func (r *restore) begin(ctx context.Context) error {
+	if r.cfg.Storage.Remote.Path != "" {
+		if err := r.openStore(ctx); err != nil {
+			return err
+		}
+		return r.dir.Begin(ctx)
+	}
+
+	err := r.dir.Begin(ctx)
+	if err != nil || r.Manifest.Folder == "" {
+		return err
+	}
+	if err := r.dir.UseTier(ctx, r.cfg); err != nil {
+		return fmt.Errorf("the data directory cannot hold tables: %w", err)
+	}
+	return r.openStore(ctx)
+}
+
+func (r *restore) openStore(ctx context.Context) error {
+	s, err := OpenTables(ctx, r.cfg)
+	if err != nil {
+		return err
+	}
+
+	r.Store = s.Place()
+	if err := r.CheckStore(ctx); err != nil {
+		return err
+	}
+	if err := objstore.Check(ctx, s.Store, r.Store.Folder); objstore.Unusable(err) {
+		return fmt.Errorf("use the store: %w", err)
+	}
+	return objstore.RemoveUnfinished(r.Store.Folder)
+}
+
+// runWithRedis takes the steps that need a server with the backup's data.
+func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) {
+	r.Progress.Begin("loading the snapshot into Redis", 0, 0)
+	quiet := slog.New(slog.DiscardHandler)
+	binary := func(context.Context) (string, error) { return r.binary, nil }
+	server, err := redisproc.Start(ctx, redisproc.Options{Dir: r.dir.RedisDir(), Binary: binary, Log: quiet})
+	if err != nil {
+		return nil, redisproc.ExplainSnapshot(ctx, err, r.binary, r.dir.RedisDir())
+	}
+	defer datadir.StopChild(server, quiet)
+
+	s, err := r.connect(ctx, server)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+
+	if err := r.AdoptRedis(ctx, s.backupRedis()); err != nil {
+		return nil, err
+	}
+	skipped, err = r.RestoreTier(ctx, s.backupRedis())
+	if err != nil {
+		return nil, err
+	}
+	if err := s.schemaStore().SkipIDs(ctx); err != nil {
+		return nil, err
+	}
+	return skipped, server.Files().Sync(ctx)
+}
+
+// connect opens the restored data, after moving it to the database that the settings name.
+func (r *restore) connect(ctx context.Context, server *redisproc.Process) (*Storage, error) {
+	options, err := backend.ConnOptions(r.cfg.Redis)
+	if err != nil {
+		return nil, err
+	}
+	s, err := OpenRedis(withRedis(r.cfg, fmt.Sprintf("redis://%s/%d", server.Addr(), options.DB)))
+	if err != nil {
+		return nil, err
+	}
+	if r.Manifest.Folder != "" {
+		s.Settings = backend.RemoteSettings(r.cfg)
+		s.Store = r.Store.Store
+	}
+
+	swap := s.Redis.B().Swapdb().Index1(int64(r.Manifest.Database)).Index2(int64(options.DB)).Build()
+	if err := s.Redis.Do(ctx, swap).Error(); err != nil {
+		s.Close()
+		return nil, fmt.Errorf("move the data to database %d: %w", options.DB, err)
+	}
+	return s, nil
+}

@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/shellword"
+)
+
+// placesInstallation matches the settings that say where an installation runs. A restored one has its own.
+var placesInstallation = regexp.MustCompile(
+	`^korvet\.((storage\.local\.)?redis\.|peer|storage\.remote\.(path|s3\.)|broker\.id$)|[.-](host|port)$`)
+
+type restoreFlags struct {
+	backupFlags
+	id, dataDir string
+	skipDamaged bool
+}
+
+func newBackupRestore(e *env) *cobra.Command {
+	var f restoreFlags
+	cmd := f.subcommand(&cobra.Command{
+		Use:   "restore LOCATION",
+		Short: "Make a new installation from a backup",
+		Long: `Restore a backup to a data directory that has no data. The tables go to korvet.storage.remote.path, which must be
+empty, or else into the data directory. The original may go on running. If the command fails, repeat it.
+
+Run it as the new broker's user, with its settings, before its first start.`,
+		Example: `  korvet backup restore /mnt/backups --data-dir /srv/korvet
+  korvet backup restore s3://backups/korvet --config korvet.yml --id 20270102T030000Z`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("data-dir") && f.dataDir == "" {
+				return usageError{errors.New("--data-dir is empty")}
+			}
+			return f.restore(cmd.Context(), e)
+		},
+	})
+
+	flags := cmd.Flags()
+	flags.StringVar(&f.id, "id", "", backupIDHelp)
+	flags.StringVar(&f.dataDir, "data-dir", "", "the new data `directory` (default korvet.redis.data-dir)")
+	flags.BoolVar(&f.skipDamaged, "skip-damaged", false, "leave out damaged data files, and lose their records")
+	return cmd
+}
+
+func (f *restoreFlags) restore(ctx context.Context, e *env) error {
+	if f.dataDir != "" {
+		e.settings = append(e.settings, "--korvet.redis.data-dir="+f.dataDir)
+	}
+	c, repo, err := f.open(ctx, e)
+	if err != nil {
+		return err
+	}
+	m, err := repo.Find(ctx, f.id)
+	if err != nil {
+		return err
+	}
+
+	progress, stop := f.showProgress(ctx, e)
+	defer stop()
+	steps := &backup.Restoration{Repository: repo, Manifest: m, SkipDamaged: f.skipDamaged, Progress: progress}
+	restored, err := direct.Restore(ctx, *c, steps, e.err)
+	if err != nil {
+		return err
+	}
+
+	for _, setting := range changedSettings(m.Settings, f.values) {
+		e.warn("the original ran with " + escape.Line(setting) + ", which these settings lack: consider it before the first start")
+	}
+	for _, name := range restored.Skipped {
+		e.warn(fmt.Sprintf("%q is damaged and was left out: run 'korvet tables repair' once the broker has started", name))
+	}
+	if f.json {
+		return printJSON(e.out, restored)
+	}
+	f.printRestored(e.out, c, restored)
+	return nil
+}
+
+// changedSettings returns the original's settings that have another value now. A missing default for retention would
+// delete restored records, and a missing login would expose them.
+func changedSettings(original map[string]string, present *config.Values) (changed []string) {
+	now := map[string]string{}
+	for _, v := range present.All() {
+		now[v.Name] = v.Text
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(original)) {
+		if now[name] != original[name] && !placesInstallation.MatchString(name) {
+			changed = append(changed, name+"="+original[name])
+		}
+	}
+	return changed
+}
+
+func (f *restoreFlags) printRestored(out io.Writer, c *config.Config, r *direct.Restored) {
+	fmt.Fprintf(out, "Restored the state of %s to %s: %s.\n", when(r.Time.UnixMilli()), r.DataDir, backupContent(r.Summary))
+	if r.Store != "" {
+		fmt.Fprintf(out, "The tables are in %s.\n", r.Store)
+	}
+
+	switch {
+	case c.Redis.Peers.Enabled():
+		fmt.Fprintln(out, "Start this member, and the others with empty data directories.")
+	case c.Redis.Configured:
+		fmt.Fprintln(out, "Your Redis has not been changed. Start it on the append-only file in that directory, and then "+
+			"the brokers: see 'Your own Redis' in docs/guides/backup.md.")
+	case f.dataDir != "":
+		fmt.Fprintf(out, "Start the broker with --korvet.redis.child=true --korvet.redis.data-dir=%s\n", shellword.Quote(r.DataDir))
+	default:
+		fmt.Fprintln(out, "Start the broker with the same settings.")
+	}
+}

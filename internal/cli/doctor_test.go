@@ -48,10 +48,16 @@ func TestDoctorFindsFaultsAndGivesFixes(t *testing.T) {
 
 	foreign, _ := startShell(t, base[0], "--korvet.namespace=other")
 	closed := "127.0.0.1:" + freePort(t)
-	for i, address := range []string{closed, s.address, foreign.address} {
+	for id, address := range map[int]string{1: closed, 3: foreign.address} {
 		_, port, _ := strings.Cut(address, ":")
-		startShell(t, base[0], base[1], fmt.Sprint("--korvet.broker.id=", i+1), "--korvet.broker.advertised-port="+port)
+		startShell(t, base[0], base[1], fmt.Sprint("--korvet.broker.id=", id), "--korvet.broker.advertised-port="+port)
 	}
+
+	// Only a broker before 0.7.0 registers with another's address.
+	host, port, _ := strings.Cut(s.address, ":")
+	redis.Do("HSET", "korvet:broker:nodes", "2", fmt.Sprintf(
+		`{"id":2,"boot":"ffffffff-ffff-7fff-bfff-ffffffffffff","host":%q,"port":%s,"seen":%d}`,
+		host, port, time.Now().Add(time.Hour).UnixMilli()))
 	redis.Do("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
 	out := expectDoctor(t, settings, "--json --korvet.storage.remote.catalog.type=rest "+
 		"--korvet.storage.remote.catalog.uri=http://"+closed, exitError,

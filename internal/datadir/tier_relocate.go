@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
@@ -85,9 +86,30 @@ func (t *localTier) relocateNamespace(ctx context.Context, files objstore.Store,
 
 	_, err = relocation.Run(ctx)
 	if err == nil {
+		err = linkUnlisted(ctx, here, relocation.Link)
+	}
+	if err == nil {
 		err = t.exchange(namespace)
 	}
 	return errors.Join(err, t.undoRelocation())
+}
+
+// linkUnlisted keeps the data files that no current version lists. If the directory was copied under traffic, they may
+// be the only source for a repair. Otherwise they are swept as orphans.
+func linkUnlisted(ctx context.Context, p movestate.Place, link func(name string) error) error {
+	return p.Store.List(ctx, p.Folder, func(o objstore.Object) error {
+		name := strings.TrimPrefix(o.Location, p.Folder)
+		_, inTable, _ := strings.Cut(name, "/")
+		if !strings.HasPrefix(inTable, "data/") {
+			return nil
+		}
+
+		err := link(name)
+		if errors.Is(err, fs.ErrExist) {
+			return nil
+		}
+		return err
+	})
 }
 
 func linkObject(from, to string) error {

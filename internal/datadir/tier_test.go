@@ -89,13 +89,14 @@ func TestTablesInTheDataDirectoryAreNeverLeftBehind(t *testing.T) {
 
 	// Without the link the tier follows, also after a crash in the middle of that.
 	replaced := filepath.Join(third, "tier", replacedFolder)
-	err := errors.Join(os.Remove(second), os.WriteFile(third+"/tier/korvet/_backup/1", nil, 0o600),
+	unlisted := third + "/tier/korvet/events-01234567-89abcdef/data/1.parquet"
+	err := errors.Join(os.Remove(second), os.Mkdir(filepath.Dir(unlisted), 0o700), os.WriteFile(unlisted, nil, 0o600),
 		os.Mkdir(replaced, 0o700), os.Rename(third+"/tier/korvet", replaced+"/korvet"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	expectTier(t, third, "file://"+third+"/tier")
-	if !exists(third+"/tier/korvet/_backup/1") || !exists(third+"/tier/korvet/_move.opened") || exists(replaced) {
+	if !exists(unlisted) || !exists(third+"/tier/korvet/_move.opened") || exists(replaced) {
 		t.Error("the tier has not been relocated whole")
 	}
 }

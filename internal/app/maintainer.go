@@ -28,7 +28,7 @@ func (w *workerRole) newMaintainer(copier *copying.Copier, log *slog.Logger) *up
 	}
 	d := upkeep.Dependencies{
 		Redis: p.localStore, Times: p.reader, Observer: p.metrics, Log: log,
-		Keys: p.metrics, CompactRules: copier.CompactRules, Hold: p.store.Tables.Hold(),
+		Keys: p.metrics, CompactRules: copier.CompactRules, Hold: p.store.Tables.Held,
 		Settings: func() upkeep.Settings { return w.maintainerSettings(copier) },
 		Tables: func(topic uuid.UUID) (upkeep.Table, bool) {
 			entry, ok := p.store.Tables.TableOf(topic)
@@ -54,7 +54,7 @@ func (w *workerRole) newEraser(log *slog.Logger) *erasure.Worker {
 	p := w.parts
 	return &erasure.Worker{
 		Namespace: p.cfg.Namespace, Redis: p.localStore, ClockIDs: p.cfg.Messages.Cluster, Log: log,
-		MinGrace: p.cfg.Storage.Remote.MetadataAge, Hold: p.store.Tables.Hold(),
+		MinGrace: p.cfg.Storage.Remote.MetadataAge, Hold: p.store.Tables.Held,
 		Table: func(topic uuid.UUID) *tables.Table {
 			entry, ok := p.store.Tables.TableOf(topic)
 			if !ok {

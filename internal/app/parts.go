@@ -167,7 +167,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	p.countReplicas(ctx)
 	p.users = backend.NewUserStore(p.redis, &p.cfg, p.log.With(componentKey, "metadata"))
 	p.deletions = deletion.New(p.store.Deletions, p.logs, p.workerLog())
-	p.deletions.Hold = p.store.Tables.Hold()
+	p.deletions.Hold = p.store.Tables.Held
 	p.deletions.AfterTables(p.confirmedTables(), p.objects())
 	p.openAccess()
 	if p.cfg.Broker.Enabled {

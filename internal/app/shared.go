@@ -62,7 +62,7 @@ func (w *workerRole) runCollector(ctx context.Context, every time.Duration) {
 		Namespace: p.cfg.Namespace, UploadEpoch: c.UploadEpoch, Grace: c.Grace, Objects: p.shared.objects,
 		Backlog: p.shared.backlog,
 		Redis:   p.localStore, Replicas: p.replicas, Topics: p.store.Topics.ReadAll, Observer: p.metrics,
-		Hold: p.store.Tables.Hold(), Log: p.workerLog(), Now: time.Now,
+		Hold: p.store.Tables.Held, Log: p.workerLog(), Now: time.Now,
 	}
 	p.running.Go(func() { collector.Run(ctx, every, func() bool { return w.storage.Holds(collectorBucket) }) })
 }

@@ -120,26 +120,21 @@ func (r *Restorer) Detach(ctx context.Context) error {
 	return err
 }
 
-// FileHold tells those who delete files from the store whether a running backup may need them. The zero value is never
-// active. It is safe for concurrent use.
-type FileHold struct{ conn *conn }
+// FileHold tells those who delete files from the store whether a running backup may need them.
+type FileHold func(context.Context) bool
 
-// Hold returns the hold on the tables' files and on L0 objects.
-func (reg *TableRegistry) Hold() FileHold { return FileHold{reg.conn} }
+// Active is false for a nil hold.
+func (h FileHold) Active(ctx context.Context) bool { return h != nil && h(ctx) }
 
-// Active asks Redis. If that fails, the files stay.
-func (h FileHold) Active(ctx context.Context) bool {
-	if h.conn == nil {
-		return false
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, h.conn.timeout)
-	defer cancel()
-	redis := Restorer{Redis: h.conn.redis, Namespace: string(h.conn.keys)}
+// Held is the FileHold on the tables' files and on L0 objects. If Redis does not answer, the files stay.
+func (reg *TableRegistry) Held(ctx context.Context) bool {
+	redis := Restorer{Redis: reg.conn.redis, Namespace: string(reg.conn.keys)}
 	if redis.Sharded() { // A Cluster cannot be backed up, and one shard's outage must not stop the deletions.
 		return false
 	}
 
+	ctx, cancel := context.WithTimeout(ctx, reg.conn.timeout)
+	defer cancel()
 	targets, err := redis.BackupTargets(ctx)
 	return err != nil || slices.ContainsFunc(targets, func(t BackupTarget) bool { return t.Running && t.Mark != "" })
 }

@@ -152,6 +152,10 @@ func TestEveryDamagedFileIsNoticed(t *testing.T) {
 	if got := restored.run("backup", "restore", target, "--skip-damaged", "--json"); !strings.Contains(got, ".parquet") {
 		t.Errorf("the restore does not name what it has left out: %s", got)
 	}
+	restored.start().run("tables", "repair", "--accept-data-loss")
+	restored.connectTraffic(traffic.topics).send(1)
+	restored.read("tiered", 0)
+	restored.run("tables", "verify", "tiered")
 
 	// The next backup copies the lost file again, and leaves the other table files alone.
 	before := describeFiles(t, target)

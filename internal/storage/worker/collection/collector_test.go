@@ -34,6 +34,21 @@ func TestObjectStaysUntilAGracePeriodAfterItsLastReference(t *testing.T) {
 	r.expectFiles(0)
 }
 
+func TestObjectStaysWhileABackupHoldsIt(t *testing.T) {
+	r := newRig(t, redistest.Start(t))
+	ref := r.create("t")
+	r.must(r.write(ref).DeleteBefore(t.Context(), ref, 1))
+	r.collectAfter(grace)
+	r.elapsed += 2 * grace
+
+	held := r.collector(r.localStore, r.store)
+	held.Hold = func(context.Context) bool { return true }
+	r.must(held.Collect(t.Context()))
+	r.expectFiles(2)
+	r.collectAfter(0)
+	r.expectFiles(0)
+}
+
 func TestFolderStaysWhileItCanGainReferences(t *testing.T) {
 	r := newRig(t, redistest.Start(t))
 	r.write(r.create("t"))

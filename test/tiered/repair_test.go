@@ -1,20 +1,25 @@
 package tiered
 
 import (
+	"context"
 	"fmt"
 	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/harness"
 	"github.com/korvet-io/korvet/test/testseed"
 )
 
@@ -116,6 +121,44 @@ func TestALogKeepsItsRecordsIfItsLongerTableLacksTheirFiles(t *testing.T) {
 	c.repair("--accept-data-loss")
 	c.expectLost("warm", "20 to 29")
 	c.expectWhole()
+}
+
+func TestARepairCanBeKilledWhileOtherPartitionsAreCopied(t *testing.T) {
+	c := startFileCopy(t, "warm")
+	c.copiedTraffic()
+	c.copyFiles(inStore)
+	c.copiedTraffic()
+	c.copyFiles(func(name string) bool { return inRedis(name) || strings.Contains(name, "/metadata/") })
+	c.restore()
+	c.resume()
+
+	_, err := c.admin.UpdatePartitions(t.Context(), 2, "warm")
+	c.must(err)
+	c.create("expiring", 2, tiered("segment.ms=200", "retention.ms=1000", "storage.layout=shared"))
+	c.connect()
+	ctx, stop := context.WithCancel(t.Context())
+	var load sync.WaitGroup
+	defer load.Wait()
+	defer stop()
+	load.Go(func() {
+		for ctx.Err() == nil {
+			c.client.ProduceSync(ctx, &kgo.Record{Topic: "warm", Partition: 1}, &kgo.Record{Topic: "expiring", Partition: 1})
+		}
+	})
+	redistest.Eventually(t, "expired records", func() bool { return c.offset("expiring", 1, earliest) > 0 })
+
+	for limit, done := 20*time.Millisecond, false; !done && limit < 30*time.Second; limit += limit / 3 {
+		c.expect(true, "no table needs a repair", "tables", "repair", "expiring", "--dry-run")
+		limited, cancel := context.WithTimeout(t.Context(), limit)
+		command := exec.CommandContext(limited, harness.Binary(t), append([]string{"tables", "repair"}, c.settings...)...)
+		done = command.Run() == nil
+		cancel()
+		t.Logf("within %v: repaired %v", limit, done)
+	}
+
+	c.copiedTraffic()
+	c.expectRecords("warm")
+	c.expect(true, "0 holes, 0 problems", "tables", "verify", "warm")
 }
 
 // Each file is copied at one of several moments, and is missing if it did not exist by then. The moment is drawn for

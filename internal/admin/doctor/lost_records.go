@@ -10,7 +10,7 @@ import (
 )
 
 const repairFix = "restore a later copy of the store if you have one, and otherwise run 'korvet tables repair'; " +
-	"see 'A store that is older than Redis' in docs/guides/recovering.md"
+	"see docs/guides/recovering.md"
 
 // lostRecords checks that the store has the records that Redis and the tables' metadata expect of it.
 func (d diagnosis) lostRecords(ctx context.Context, s *direct.Storage) []Finding {

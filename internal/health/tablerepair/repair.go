@@ -23,15 +23,17 @@ var errOutdated = errors.New("the table or its log changed during the repair")
 func (c *Cluster) Repair(ctx context.Context, r *Report, consent bool) {
 	x := tables.NewSalvager(r.target.Table)
 	r.Error = ""
-	for attempt := 1; ; attempt++ {
-		err := c.attempt(ctx, r, x, consent)
+	var err error
+	for range maxAttempts {
+		err = c.attempt(ctx, r, x, consent)
 		again := errors.Is(err, errOutdated) || errors.Is(err, chain.ErrConflict) || errors.Is(err, chain.ErrStale) ||
 			errors.Is(err, redisstream.ErrFenced)
-		if !again || attempt == maxAttempts {
+		if !again {
 			r.setError(err)
 			return
 		}
 	}
+	r.setError(fmt.Errorf("%w: if the topic is busy, pause its producers for the repair", err))
 }
 
 func (c *Cluster) attempt(ctx context.Context, r *Report, x *tables.Salvager, consent bool) error {

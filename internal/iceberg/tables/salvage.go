@@ -38,13 +38,16 @@ type Salvager struct {
 	manifests map[string]*cachedManifest // by location; nil for a damaged one
 	unlisted  map[int32][]File           // see unlistedFiles
 	rewritten map[string][]Added         // by piece.key
+	// useless has the earlier versions that settled no offset. If each attempt read them again, it would always lose to
+	// the next commit of a busy table.
+	useless map[string]bool
 }
 
 // NewSalvager returns a salvager. It sends no request.
 func NewSalvager(t *Table) *Salvager {
 	return &Salvager{
 		table: t, inventory: t.newInventory(), manifests: map[string]*cachedManifest{}, unlisted: map[int32][]File{},
-		rewritten: map[string][]Added{},
+		rewritten: map[string][]Added{}, useless: map[string]bool{},
 	}
 }
 
@@ -220,6 +223,9 @@ func (x *Salvager) takeFromVersions(ctx context.Context, s *Salvage) error {
 	}
 
 	for _, p := range slices.Backward(withFiles(past, s.State.version)) {
+		if x.useless[p.Location] {
+			continue
+		}
 		v, err := x.table.chain.At(ctx, p.Location)
 		if IsDamage(err) {
 			continue
@@ -231,11 +237,24 @@ func (x *Salvager) takeFromVersions(ctx context.Context, s *Salvage) error {
 		if err != nil {
 			return err
 		}
-		if more, err := x.takeFrom(ctx, s, earlier); err != nil || !more {
+
+		before := s.openRanges()
+		more, err := x.takeFrom(ctx, s, earlier)
+		if err != nil || !more {
 			return err
 		}
+		x.useless[p.Location] = slices.Equal(before, s.openRanges())
 	}
 	return nil
+}
+
+// openRanges lists the ranges that all searches still look for.
+func (s *Salvage) openRanges() (all []offsetset.Range) {
+	for _, p := range s.all {
+		all = append(all, p.data.open...)
+		all = append(all, p.tombstones.open...)
+	}
+	return all
 }
 
 func (x *Salvager) takeFrom(ctx context.Context, s *Salvage, r *remains) (more bool, _ error) {

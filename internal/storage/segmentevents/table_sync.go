@@ -8,7 +8,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
 )
 
@@ -140,14 +139,14 @@ func (s *tableSync) partition(ctx context.Context, partition int32) error {
 }
 
 // changes returns the differences between the checkpoint's version and the current one. If the earlier version is
-// unknown or has expired, it returns a full list of the partition's segments.
+// unknown, expired or damaged, it returns a full list of the partition's segments.
 func (s *tableSync) changes(
 	ctx context.Context, partition int32, now []tables.File, before position, known bool,
 ) (events []*Event, err error) {
 	var previous []tables.File
 	if known {
 		previous, err = s.filesAtCheckpoint(ctx, partition, before)
-		if errors.Is(err, objstore.ErrNotFound) {
+		if tables.IsDamage(err) {
 			known, err = false, nil
 		}
 		if err != nil {

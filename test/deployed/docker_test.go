@@ -30,7 +30,8 @@ func (g *guest) stopContainer() {
 }
 
 func checkImage(t *testing.T, g *guest) {
-	const confined = "--volume data:/var/lib/korvet --read-only --memory 256m --cap-drop ALL korvet"
+	const confined = "--volume data:/var/lib/korvet --volume /backups:/backups --read-only --memory 256m --cap-drop ALL korvet"
+	g.run("install -d -o 10001 /backups")
 	g.startContainer(confined)
 	job := startJob(t, "trips")
 
@@ -39,6 +40,10 @@ func checkImage(t *testing.T, g *guest) {
 	g.await("docker exec broker test ! -e /proc/" + orphan)
 
 	g.stopContainer()
+	g.startContainer(confined)
+	g.run("docker exec broker korvet backup create /backups")
+	g.stopContainer()
+	g.run("docker volume rm data; docker run --rm " + confined + " backup restore /backups")
 	g.startContainer("--env KORVET_CONSOLE_ALLOW_REMOTE=true " + confined)
 	continueJob(t, job)
 	countOnBroker(t, job)

@@ -51,6 +51,7 @@ func TestANewInstallationSurvivesPowerFailures(t *testing.T) {
 
 	cutPowerUnderTraffic(g, jobs...)
 	cutPowerInTransaction(g)
+	restoreFromBackup(g)
 	for _, job := range jobs {
 		continueJob(t, job)
 	}
@@ -59,6 +60,17 @@ func TestANewInstallationSurvivesPowerFailures(t *testing.T) {
 
 	g.run("systemctl stop korvet")
 	g.expect("systemctl show korvet --property Result --value", "success")
+}
+
+// restoreFromBackup follows the guide, with the bare environment of cron.
+func restoreFromBackup(g *guest) {
+	g.run("install -d -o korvet /mnt/backups")
+	g.expect("sudo -u korvet env -i korvet backup create /mnt/backups --config /etc/korvet/korvet.yml --quiet 2>&1", "")
+
+	g.run("systemctl stop korvet; rm -r /var/lib/korvet; install -d -o korvet -g korvet -m 750 /var/lib/korvet")
+	g.run("sudo -u korvet korvet backup restore /mnt/backups")
+	g.run("systemctl start korvet")
+	awaitReady(g.t)
 }
 
 // cutPowerUnderTraffic requires that the broker returns unaided, with all but the last records.

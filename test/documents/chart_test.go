@@ -33,15 +33,19 @@ type manifest struct {
 		}
 		Claims   []any `yaml:"volumeClaimTemplates"`
 		Template struct {
-			Spec struct{ Containers []container }
+			Spec struct {
+				Containers []container
+				Init       []container `yaml:"initContainers"`
+			}
 		}
 	}
 }
 
 type container struct {
-	Image  string
-	Args   []string
-	Mounts []struct {
+	Image   string
+	Command []string
+	Args    []string
+	Mounts  []struct {
 		Name string
 		Path string `yaml:"mountPath"`
 	} `yaml:"volumeMounts"`
@@ -60,6 +64,7 @@ type rendering struct {
 	files    map[string]string // of the ConfigMap
 	secret   string            // in base64; empty if none is generated
 	pod      container
+	init     []container
 	volumes  int      // claimed by each pod
 	external manifest // the Service of the pod with index 2
 }
@@ -81,6 +86,7 @@ func render(t *testing.T, args ...string) (r rendering) {
 			r.secret = m.Data["secret"]
 		case m.Kind == "StatefulSet":
 			r.pod = m.Spec.Template.Spec.Containers[0]
+			r.init = m.Spec.Template.Spec.Init
 			r.volumes = len(m.Spec.Claims)
 		case m.Spec.Selector["apps.kubernetes.io/pod-index"] == "2":
 			r.external = m

@@ -32,6 +32,8 @@ peers:
   antiAffinity: required # a node for each pod; with "preferred", losing one node may stop the cluster
   # A Secret of yours with the key "secret". Tools that run `helm template` need it, or each run generates a new one.
   existingSecret: ""
+  # The arguments of `korvet backup restore` for a new release, such as [s3://backups/korvet]. Remove them afterwards.
+  restore: []
 
 # A second listener for clients outside the Kubernetes cluster, with one Service for each broker.
 # In host and annotations, {id} stands for the broker's id.

@@ -61,11 +61,26 @@ spec:
         fsGroup: {{ int64 .Values.peers.volume.group }}
         fsGroupChangePolicy: OnRootMismatch
         {{- end }}
+      {{- if .Values.peers.restore }}
+      {{- if not $replicated }}{{ fail "peers.restore needs a replicated cluster: see docs/guides/backup.md for your own Redis" }}{{ end }}
+      initContainers:
+        - name: restore # once, on the first pod, from which the others copy
+          {{- include "korvet.container" . | nindent 10 }}
+          command:
+            - sh
+            - -ec
+            - if [ "$POD_INDEX" = 0 ] && [ ! -e "$0" ]; then korvet backup restore "$@"; touch "$0"; fi
+            - /var/lib/korvet/restored
+          args: {{ toStrings .Values.peers.restore | toJson }}
+          env:
+            - name: POD_INDEX
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+      {{- end }}
       containers:
         - name: korvet
-          image: "{{ .Values.image.repository }}:{{ include "korvet.imageTag" . }}"
+          {{- include "korvet.container" . | nindent 10 }}
           args: [server, --config, "/etc/korvet/korvet{{ if .Values.external.enabled }}-$(KORVET_BROKER_ID){{ end }}.yml"]
-          workingDir: /etc/korvet # so that commands such as korvet doctor read the settings
           env:
             - name: XDG_CACHE_HOME # for the lock file with which a restarted container takes its partitions back at once
               value: /tmp/cache
@@ -79,10 +94,6 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: status.hostIP}
             {{- end }}
-          {{- with .Values.environmentSecret }}
-          envFrom:
-            - secretRef: {name: {{ . }}}
-          {{- end }}
           ports:
             - {name: kafka, containerPort: {{ .Values.korvet.broker.port }}}
             - {name: http, containerPort: {{ .Values.korvet.http.port }}}
@@ -102,21 +113,6 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: {{ include "korvet.scheme" . }}}
             periodSeconds: 2
-          resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: config, mountPath: /etc/korvet}
-            - {name: scratch, mountPath: /tmp}
-            {{- if $replicated }}
-            - {name: data, mountPath: /var/lib/korvet}
-            - {name: peers, mountPath: /etc/korvet-peers} # the whole directory, since a subPath would never be updated
-            {{- end }}
-            {{- range $i, $name := .Values.mountedSecrets }}
-            - {name: secret-{{ $i }}, mountPath: /etc/korvet-secrets/{{ $name }}}
-            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ .Release.Name }}}

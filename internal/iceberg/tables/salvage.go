@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sort"
 	"strconv"
 
 	"github.com/apache/iceberg-go"
@@ -222,7 +223,7 @@ func (x *Salvager) takeFromVersions(ctx context.Context, s *Salvage) error {
 		return err
 	}
 
-	for _, p := range slices.Backward(withFiles(past, s.State.version)) {
+	for _, p := range slices.Backward(x.beforeFaults(ctx, s, withFiles(past, s.State.version))) {
 		if x.useless[p.Location] {
 			continue
 		}
@@ -246,6 +247,32 @@ func (x *Salvager) takeFromVersions(ctx context.Context, s *Salvage) error {
 		x.useless[p.Location] = slices.Equal(before, s.openRanges())
 	}
 	return nil
+}
+
+// beforeFaults leaves out the later versions, which name the same missing data files as the newest. A table may have got
+// thousands of them since the damage. In doubt it leaves out fewer.
+func (x *Salvager) beforeFaults(ctx context.Context, s *Salvage, past []chain.Past) []chain.Past {
+	added := map[string]int64{} // Only korvet's files have the sequence number of the commit that added them.
+	for f := range s.newest.files.all() {
+		if f.Own() {
+			added[f.Location] = f.Sequence
+		}
+	}
+
+	latest := int64(0)
+	for _, fault := range s.Faults {
+		sequence, known := added[fault.File]
+		if !known {
+			return past
+		}
+		latest = max(latest, sequence)
+	}
+
+	first := sort.Search(len(past), func(i int) bool {
+		v, err := x.table.chain.At(ctx, past[i].Location)
+		return err == nil && v.Metadata.LastSequenceNumber() >= latest
+	})
+	return past[:first]
 }
 
 // openRanges lists the ranges that all searches still look for.

@@ -194,6 +194,20 @@ func (w *wreck) cleanUpMuchLater() {
 	w.must(err)
 }
 
+func TestASalvageSkipsTheVersionsSinceTheDamage(t *testing.T) {
+	w := newWreck(t)
+	w.remove(w.merge())
+	for i := range 40 {
+		_, err := w.table.SetProperties(t.Context(), state(t, w.table), map[string]string{"commit": fmt.Sprint(i)})
+		w.must(err)
+	}
+
+	x, s := w.plan(SalvageLog{})
+	if got := s.Partitions[0].FromFiles.String(); got != "0 to 39" || len(x.useless)+len(x.unlisted) > 0 {
+		t.Errorf("recovered %s after %d versions and %d folders", got, len(x.useless), len(x.unlisted))
+	}
+}
+
 func TestASalvageTakesNoFailedRequestForALoss(t *testing.T) {
 	w := newWreck(t)
 	w.remove(w.merge())

@@ -142,6 +142,17 @@ func TestASalvageTakesEachOffsetFromItsBestSource(t *testing.T) {
 			},
 			log: logAt(40, 40), rows: sequence(0, 40),
 		},
+		"a compacted table's later rewrite has gaps": {
+			damage: func(w *wreck) {
+				deletePositions(w.T, w.table, 0, w.files[3], 5)
+				w.merge()
+				w.remove(w.files[3])
+				w.remove(w.metadata("v6.metadata.json"))
+				w.remove(w.metadata("v7.metadata.json"))
+			},
+			log:  SalvageLog{LocalStart: 40, TieredEnd: 40, End: 40, Compacted: true},
+			lost: "30 to 39", rows: append(sequence(0, 35), sequence(36, 40)...),
+		},
 		"only a merged file has the missing end": {
 			damage: func(w *wreck) {
 				w.merge()

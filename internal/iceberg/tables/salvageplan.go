@@ -74,7 +74,8 @@ func newPartitionSalvage(partition int32, newest *State, log SalvageLog) *Partit
 	p.dirtyFrom = p.wanted
 	p.damaged = offsetset.Between(0, p.wanted)
 	p.data.open = p.damaged
-	if log.Compacted || (newest != nil && newest.Compacted()) {
+	p.log.Compacted = log.Compacted || (newest != nil && newest.Compacted())
+	if p.log.Compacted {
 		p.tombstones.open = p.damaged
 	}
 	return p

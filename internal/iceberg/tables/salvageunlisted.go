@@ -30,6 +30,12 @@ func (p *PartitionSalvage) takeUnlisted(ctx context.Context, x *Salvager, wanted
 		return err
 	}
 
+	// A later rewrite of a compacted table omits superseded rows, although the records that superseded them may be lost.
+	gaps := func(f File) int64 { return f.Last - f.First + 1 - f.Rows }
+	if p.log.Compacted {
+		slices.SortStableFunc(files, func(a, b File) int { return cmp.Compare(gaps(a), gaps(b)) })
+	}
+
 	for _, f := range files {
 		found := wanted.Within(f.First, f.Last+1)
 		if len(found) == 0 || p.mayLackValues(&f) {
@@ -42,8 +48,10 @@ func (p *PartitionSalvage) takeUnlisted(ctx context.Context, x *Salvager, wanted
 		p.data.open = p.data.open.Without(found)
 		p.dirtyFrom = min(p.dirtyFrom, found[0].From)
 
-		if gapless := f.Rows == f.Last-f.First+1; gapless { // otherwise the gaps may have been tombstones
+		if gaps(f) == 0 {
 			p.tombstones.open = p.tombstones.open.Without(found)
+		} else if p.log.Compacted { // The gaps were such rows or tombstones, so the range still counts as lost.
+			p.tombstones.open = p.tombstones.open.With(found...)
 		}
 		wasInTable := p.newest != nil && found[0].From < p.newest.Ends[p.Partition]
 		p.Undeletes = p.Undeletes || (wasInTable && p.newest.mayHaveChangedSince(0))

@@ -10,7 +10,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/web/endpoint"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
@@ -76,7 +76,7 @@ func (p *parts) servedInStore(ctx context.Context) metadata.Served {
 
 // alwaysServedFile lies beside the store's label, so that a move takes it along.
 func (p *parts) alwaysServedFile() string {
-	return p.tier.NamespaceFolder() + backup.LabelFolder + "/" + p.store.Cluster.ID() + ".served"
+	return p.tier.NamespaceFolder() + recoveryfile.LabelFolder + "/" + p.store.Cluster.ID() + ".served"
 }
 
 // kafkaClients remembers which addresses have reached a Kafka port. It is safe for concurrent use.

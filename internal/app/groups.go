@@ -14,7 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
@@ -94,7 +94,7 @@ type groupObserver struct {
 
 func (o groupObserver) Stored(err error) {
 	o.refusals.note(err)
-	o.activity.Touch(backup.GroupActivity)
+	o.activity.Touch(recoveryfile.GroupActivity)
 }
 
 // nativeGroups mirrors commits to Redis stream groups.

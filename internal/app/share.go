@@ -13,7 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/share"
@@ -83,7 +83,7 @@ type shareObserver struct {
 
 func (o shareObserver) ShareStored(took time.Duration, err error) {
 	o.Metrics.ShareStored(took, err)
-	o.activity.Touch(backup.GroupActivity)
+	o.activity.Touch(recoveryfile.GroupActivity)
 }
 
 // addShareOffsets adds their progress to the share groups in a list for metrics.

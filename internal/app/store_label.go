@@ -8,15 +8,15 @@ import (
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
 // guardStore returns a store that counts as unavailable while an empty one stands in its place, and that refuses
 // the stores from which the tier has moved.
 func (p *parts) guardStore(objects objstore.Store) objstore.Store {
 	installation, _ := p.guards.metadata.Expected()
-	label := backup.NewLabel(backup.LabelSources{
-		Store: objects, Folder: p.tier.NamespaceFolder(), Redis: backup.Redis{Client: p.redis, Namespace: p.cfg.Namespace},
+	label := recoveryfile.NewLabel(recoveryfile.LabelSources{
+		Store: objects, Folder: p.tier.NamespaceFolder(), Redis: recoveryfile.Redis{Client: p.redis, Namespace: p.cfg.Namespace},
 		ClusterID: installation.ClusterID, Generation: installation.Generation,
 		LacksTables: func(ctx context.Context) (bool, error) { return p.lacksTables(ctx, objects) },
 	})
@@ -37,7 +37,7 @@ func (p *parts) guardStore(objects objstore.Store) objstore.Store {
 	})
 }
 
-// lacksTables implements backup.LabelSources.LacksTables.
+// lacksTables implements recoveryfile.LabelSources.LacksTables.
 func (p *parts) lacksTables(ctx context.Context, objects objstore.Store) (bool, error) {
 	folder := p.tier.NamespaceFolder()
 	for _, table := range p.store.Tables.Tables() {

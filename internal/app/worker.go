@@ -8,7 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -28,7 +28,7 @@ type workerRole struct {
 	uncopied  *uncopied.Tracker
 	announcer *segmentevents.Announcer // nil without a remote tier
 	peers     *copyPeers               // nil without a remote tier
-	backup    *backup.Writer           // nil: this process never writes the backup
+	backup    *recoveryfile.Writer     // nil: this process never writes the backup
 
 	copyRequests activity.CopyRequests
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/backup/repository"
-	recoveryfile "github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/tiermove"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"

@@ -10,7 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/health/tablerepair"
 	"github.com/korvet-io/korvet/internal/recovery"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
 // recovered is the output of korvet recover.
@@ -84,8 +84,8 @@ func (r *recovered) printTopics(out io.Writer) (topics, partitions int, err erro
 
 func (r *recovered) printState(out io.Writer) {
 	names := map[string]string{
-		backup.Configs: "resources with dynamic settings", backup.ACLs: "ACLs", backup.Quotas: "quotas", backup.Users: "users",
-		backup.Schemas: "schemas",
+		recoveryfile.Configs: "resources with dynamic settings", recoveryfile.ACLs: "ACLs", recoveryfile.Quotas: "quotas", recoveryfile.Users: "users",
+		recoveryfile.Schemas: "schemas",
 	}
 	for _, h := range r.Hashes {
 		fmt.Fprintf(out, "%s: %d in the backup, %s\n", names[h.Name], h.Entries, h.Action)

@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
 // groupTimeout bounds one command for a group.
@@ -33,7 +33,7 @@ type Offset struct {
 	Offset    int64  `json:"offset"`
 	// Committed is the offset that the group had committed. It differs if the records in between are lost.
 	Committed int64 `json:"committed"`
-	saved     backup.Offset
+	saved     recoveryfile.Offset
 }
 
 func (t Target) groups() *groupcoord.RedisStore {
@@ -52,9 +52,9 @@ func (p *Plan) planGroups(ctx context.Context, t Target) error {
 	if err != nil {
 		return err
 	}
-	saved := map[string]backup.Group{}
+	saved := map[string]recoveryfile.Group{}
 	for _, name := range listed {
-		saved[name] = backup.Group{}
+		saved[name] = recoveryfile.Group{}
 	}
 	if p.state != nil {
 		for _, g := range p.state.Groups {
@@ -86,11 +86,11 @@ func (p *Plan) planGroups(ctx context.Context, t Target) error {
 	return err
 }
 
-func planGroup(name string, committed []groupcoord.Offset, saved []backup.Offset, topics map[uuid.UUID]*Topic) Group {
+func planGroup(name string, committed []groupcoord.Offset, saved []recoveryfile.Offset, topics map[uuid.UUID]*Topic) Group {
 	g := Group{Name: name, Action: Restore, Offsets: []Offset{}}
 	if len(committed) > 0 {
 		g.Action = Keep
-		saved = backup.GroupOf(name, committed).Offsets
+		saved = recoveryfile.GroupOf(name, committed).Offsets
 	}
 	for _, o := range saved {
 		t := topics[o.TopicID]

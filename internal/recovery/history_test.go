@@ -10,7 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
 func TestRecoveryNeverShortensATablesRetention(t *testing.T) {
@@ -30,8 +30,8 @@ func TestRecoveryNeverShortensATablesRetention(t *testing.T) {
 		inTable := `{"remote.storage.enable":"true","retention.ms":"` + week + `","` + history + `":"` + year + `"}`
 		properties := iceberg.Properties{tables.ConfigsProperty: inTable, tables.TopicVersionProperty: "2"}
 		w.table("a", later1, 1, properties, run{0, 0, 9})
-		w.backUp(c.backupAge, backup.Content{Topics: []backup.Topic{{
-			Name: "a", ID: later1, Version: c.backupVersion, Logs: []backup.Bounds{{}},
+		w.backUp(c.backupAge, recoveryfile.Content{Topics: []recoveryfile.Topic{{
+			Name: "a", ID: later1, Version: c.backupVersion, Logs: []recoveryfile.Bounds{{}},
 			Configs: map[string]string{"remote.storage.enable": "true", "retention.ms": week, history: c.inBackup},
 		}}})
 		w.recover()

@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/epoch"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
@@ -34,8 +34,8 @@ type Plan struct {
 	// NotRestored describes state that is permanently lost or needs a manual step.
 	NotRestored []string `json:"not_restored"`
 
-	state       *backup.State // nil if there is no backup
-	schemaTexts []backup.Field
+	state       *recoveryfile.State // nil if there is no backup
+	schemaTexts []recoveryfile.Field
 	// metadataLost is set if the Redis for metadata may lack state. lost also covers the Redis for messages, and a
 	// backup that the operator chose.
 	metadataLost, lost bool
@@ -82,9 +82,9 @@ type Log struct {
 	// Lost counts the offsets that the backup lists but no table holds.
 	Lost int64 `json:"lost"`
 
-	noRecords bool           // End is not the end of a table
-	kept      *backup.Bounds // of the log that Redis still has
-	trimmed   int64          // see backup.Bounds
+	noRecords bool                 // End is not the end of a table
+	kept      *recoveryfile.Bounds // of the log that Redis still has
+	trimmed   int64                // see recoveryfile.Bounds
 	lastMs    uint64
 	epochs    epoch.History
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record/epoch"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
@@ -34,7 +34,9 @@ type Source struct {
 }
 
 // Archive returns the namespace's backups.
-func (s Source) Archive() *backup.Archive { return backup.NewArchive(s.Store, s.NamespaceFolder()) }
+func (s Source) Archive() *recoveryfile.Archive {
+	return recoveryfile.NewArchive(s.Store, s.NamespaceFolder())
+}
 
 // Target is the Redis to rebuild, which may be separate for metadata and messages.
 type Target struct {
@@ -44,8 +46,8 @@ type Target struct {
 	MessagesRestorer *metadata.Restorer
 }
 
-func (t Target) backupRedis() backup.Redis {
-	return backup.Redis{Client: t.Metadata.Redis, Namespace: t.Metadata.Namespace}
+func (t Target) backupRedis() recoveryfile.Redis {
+	return recoveryfile.Redis{Client: t.Metadata.Redis, Namespace: t.Metadata.Namespace}
 }
 
 // ErrRefused means that state in Redis conflicts with the plan. Nothing was changed.
@@ -197,7 +199,7 @@ func (l *Log) compare(ctx context.Context, keys redisstream.Keys, topicID string
 	switch {
 	case status.TopicID == topicID:
 		l.Action, l.Why = Keep, l.describeDivergence(&status, end)
-		l.kept = &backup.Bounds{Start: status.LogStart, End: end}
+		l.kept = &recoveryfile.Bounds{Start: status.LogStart, End: end}
 		l.Lost = 0
 		if l.noRecords {
 			l.Start, l.End = status.LogStart, end

@@ -14,7 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
@@ -45,18 +45,18 @@ type Outcome struct {
 // attempt is one run of a CatchUp.
 type attempt struct {
 	*CatchUp
-	listing  backup.Listing
-	progress backup.Progress
+	listing  recoveryfile.Listing
+	progress recoveryfile.Progress
 	redis    *metadata.StoredState
-	saved    *backup.State // nil if the backup was not needed, or there is none of this generation
-	savedAt  string        // its location
-	examined bool          // restoreTopics has looked at every topic
+	saved    *recoveryfile.State // nil if the backup was not needed, or there is none of this generation
+	savedAt  string              // its location
+	examined bool                // restoreTopics has looked at every topic
 
 	mu         sync.Mutex               // guards what follows
 	tables     map[string]*remote.Found // by the name of each folder in the store; nil if it has not been read
 	unsettled  map[string]bool
 	unreadable []error
-	notes      []backup.Note
+	notes      []recoveryfile.Note
 }
 
 // Run makes one attempt. It calls answered as soon as the store and Redis have responded. After an error, the caller
@@ -214,7 +214,7 @@ func (a *attempt) holdOutdatedTopics() {
 }
 
 // isLaterInBackup reports whether the backup has a later version of Redis's topic. Either may be nil.
-func isLaterInBackup(saved *backup.Topic, have *metadata.Topic) bool {
+func isLaterInBackup(saved *recoveryfile.Topic, have *metadata.Topic) bool {
 	return saved != nil && have != nil && saved.ID == have.ID && saved.Version > have.CheckedVersion()
 }
 
@@ -303,7 +303,7 @@ func (a *attempt) note(fix, format string, args ...any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.notes) < maxNotes {
-		a.notes = append(a.notes, backup.Note{Problem: problem, Fix: fix})
+		a.notes = append(a.notes, recoveryfile.Note{Problem: problem, Fix: fix})
 	}
 }
 
@@ -314,6 +314,6 @@ func (a *attempt) report(ctx context.Context) error {
 	if len(a.notes) == 0 {
 		return nil
 	}
-	report := backup.RewindReport{Generation: a.Generation, Time: time.Now().UTC(), Notes: a.notes}
+	report := recoveryfile.RewindReport{Generation: a.Generation, Time: time.Now().UTC(), Notes: a.notes}
 	return a.backupRedis().SetRewindReport(ctx, report)
 }

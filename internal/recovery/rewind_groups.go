@@ -10,7 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -34,7 +34,7 @@ func (a *attempt) restoreGroups(ctx context.Context) error {
 }
 
 func (a *attempt) restoreGroup(
-	ctx context.Context, store *groupcoord.RedisStore, saved *backup.Group, topics map[uuid.UUID]*Topic,
+	ctx context.Context, store *groupcoord.RedisStore, saved *recoveryfile.Group, topics map[uuid.UUID]*Topic,
 ) error {
 	name := string(saved.Name)
 	committed, writers, err := store.Committed(ctx, name)
@@ -144,7 +144,7 @@ func (a *attempt) survivingLogs(ctx context.Context) (map[uuid.UUID]*Topic, erro
 	for _, table := range redis.Tables {
 		tables[table.TopicID] = table
 	}
-	saved := map[uuid.UUID][]backup.Bounds{}
+	saved := map[uuid.UUID][]recoveryfile.Bounds{}
 	for _, t := range a.saved.Topics {
 		saved[t.ID] = t.Logs
 	}
@@ -153,7 +153,7 @@ func (a *attempt) survivingLogs(ctx context.Context) (map[uuid.UUID]*Topic, erro
 	})
 }
 
-func (a *attempt) readSurviving(ctx context.Context, t *Topic, saved []backup.Bounds, tableLocation string) error {
+func (a *attempt) readSurviving(ctx context.Context, t *Topic, saved []recoveryfile.Bounds, tableLocation string) error {
 	table := a.table(ctx, path.Base(tableLocation))
 	for p := range t.Partitions {
 		log, err := a.Messages.ReadStatus(ctx, redisstream.NewKeys(a.Namespace, t.Name, p))
@@ -173,7 +173,7 @@ func (a *attempt) readSurviving(ctx context.Context, t *Topic, saved []backup.Bo
 		if table != nil && table.Err == nil && agree(&log, table.State.Ends[p], table.State.Epochs[p]) {
 			end = max(end, table.State.Ends[p])
 		}
-		t.Logs = append(t.Logs, Log{Partition: p, kept: &backup.Bounds{Start: log.LogStart, End: end}})
+		t.Logs = append(t.Logs, Log{Partition: p, kept: &recoveryfile.Bounds{Start: log.LogStart, End: end}})
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/share/delivery"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
@@ -23,7 +23,7 @@ func survivingTopic() map[uuid.UUID]*Topic {
 
 func TestARestoreReplacesOnlyEarlierCommits(t *testing.T) {
 	// The claims began at 100 ms and 200 ms. The second committed the backup's offsets at 900 ms, by a fast clock.
-	saved := backup.Group{Name: "g", Writers: groupcoord.Writers{200_000, 100_000}, Offsets: []backup.Offset{
+	saved := recoveryfile.Group{Name: "g", Writers: groupcoord.Writers{200_000, 100_000}, Offsets: []recoveryfile.Offset{
 		{TopicID: earlier, Partition: 0, Offset: 1080, CommitMs: 900},
 		{TopicID: earlier, Partition: 1, Offset: 50, CommitMs: 900},
 	}}
@@ -49,7 +49,7 @@ func TestARestoreReplacesOnlyEarlierCommits(t *testing.T) {
 				"t:0", fmt.Sprintf("%d -1 %d 0 %s", c.offset, c.time, earlier))
 			a := &attempt{
 				CatchUp: &CatchUp{Target: w.target, Log: slog.New(slog.DiscardHandler)},
-				saved:   &backup.State{OffsetsTime: time.UnixMilli(900).Add(skew)},
+				saved:   &recoveryfile.State{OffsetsTime: time.UnixMilli(900).Add(skew)},
 			}
 
 			if err := a.restoreGroup(t.Context(), a.groups(), &saved, survivingTopic()); err != nil {
@@ -58,7 +58,7 @@ func TestARestoreReplacesOnlyEarlierCommits(t *testing.T) {
 
 			committed, _, err := a.groups().Committed(t.Context(), "g")
 			var got []int64
-			for _, o := range backup.GroupOf("g", committed).Offsets {
+			for _, o := range recoveryfile.GroupOf("g", committed).Offsets {
 				got = append(got, o.Offset)
 			}
 			if want := []int64{c.want, 50}; !slices.Equal(got, want) || len(a.notes) != c.notes {
@@ -71,7 +71,7 @@ func TestARestoreReplacesOnlyEarlierCommits(t *testing.T) {
 func TestARestoreKeepsShareStateThatWasStoredAfterItsPlan(t *testing.T) {
 	w, ctx := newFixture(t), t.Context()
 	state := delivery.New(5).Encode(delivery.NoLeaderEpoch)
-	saved := []backup.Share{{TopicID: earlier, State: state}, {TopicID: earlier, Partition: 1, State: state}}
+	saved := []recoveryfile.Share{{TopicID: earlier, State: state}, {TopicID: earlier, Partition: 1, State: state}}
 	refs := []partition.Ref{{Topic: "t", ID: earlier}, {Topic: "t", ID: earlier, Partition: 1}}
 	shares := w.target.shares()
 

@@ -6,18 +6,18 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
 // holdTopicsIfDefaultsOutdated marks all topics as unsettled if the backup has later dynamic settings. These include
 // the default retention, by which the storage worker would delete records if the attempt failed before restoring it.
 func (a *attempt) holdTopicsIfDefaultsOutdated(ctx context.Context) error {
-	revision, err := a.backupRedis().Revision(ctx, backup.Configs)
+	revision, err := a.backupRedis().Revision(ctx, recoveryfile.Configs)
 	if err != nil {
 		return err
 	}
 
-	if metadata.RevisionFollows(a.saved.Revisions[backup.Configs], revision) {
+	if metadata.RevisionFollows(a.saved.Revisions[recoveryfile.Configs], revision) {
 		for name := range a.redis.Topics {
 			a.unsettled[metadata.TableName(name)] = true
 		}
@@ -31,11 +31,11 @@ func (a *attempt) restoreHashes(ctx context.Context) error {
 	if a.saved == nil {
 		return nil
 	}
-	for _, name := range []string{backup.Configs, backup.ACLs, backup.Quotas, backup.Users} {
+	for _, name := range []string{recoveryfile.Configs, recoveryfile.ACLs, recoveryfile.Quotas, recoveryfile.Users} {
 		err := a.restoreHash(ctx, name)
 
 		// Usually another process has just restored the same hash, and the second try finds nothing left to do.
-		if errors.Is(err, backup.ErrHashChanged) {
+		if errors.Is(err, recoveryfile.ErrHashChanged) {
 			err = a.restoreHash(ctx, name)
 		}
 		if err != nil {
@@ -57,13 +57,13 @@ func (a *attempt) restoreHash(ctx context.Context, name string) error {
 	// rewind, and replacing the hash could undo that change, such as the removal of an ACL.
 	later := metadata.RevisionFollows(savedRevision, revision)
 	saved := a.saved.Hashes[name]
-	if name == backup.Users {
+	if name == recoveryfile.Users {
 		saved, err = a.saved.OpenUsers(a.Key)
 	}
 
 	// Users are backed up only with an encryption key. Replacing them with an empty or unreadable list would delete
 	// them all.
-	unavailable := name == backup.Users && (err != nil || len(saved) == 0)
+	unavailable := name == recoveryfile.Users && (err != nil || len(saved) == 0)
 	switch {
 	case unavailable && later:
 		a.note("repeat the latest changes with 'korvet users', and give all brokers and workers the same "+
@@ -86,13 +86,13 @@ func (a *attempt) restoreSchemas(ctx context.Context) error {
 	var index map[string]string
 	var savedRevision string
 	if a.saved != nil {
-		revision, err := a.backupRedis().Revision(ctx, backup.Schemas)
+		revision, err := a.backupRedis().Revision(ctx, recoveryfile.Schemas)
 		if err != nil {
 			return err
 		}
-		savedRevision = a.saved.Revisions[backup.Schemas]
+		savedRevision = a.saved.Revisions[recoveryfile.Schemas]
 		if a.behindBackup() || metadata.RevisionFollows(savedRevision, revision) {
-			index = fieldMap(a.saved.Hashes[backup.Schemas])
+			index = fieldMap(a.saved.Hashes[recoveryfile.Schemas])
 		}
 	}
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
@@ -69,7 +69,7 @@ func TestATableThatIsCreatedAfterTheListingIsNotGone(t *testing.T) {
 
 func TestATableIsKeptIfItsFirstCopyBeginsDuringTheAttempt(t *testing.T) {
 	w := newFixture(t)
-	a := &attempt{CatchUp: w.catchUp(), saved: &backup.State{}}
+	a := &attempt{CatchUp: w.catchUp(), saved: &recoveryfile.State{}}
 	topic, err := a.Live.Topics.Create(t.Context(), "orders", 1, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestATableIsKeptIfItsFirstCopyBeginsDuringTheAttempt(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := &versions{name: "orders", have: topic, entry: &unused}
-	v.saved = &backup.Topic{Name: "orders", ID: later1, Logs: []backup.Bounds{{}}}
+	v.saved = &recoveryfile.Topic{Name: "orders", ID: later1, Logs: []recoveryfile.Bounds{{}}}
 
 	worker := w.catchUp().Live
 	if err := worker.Tables.CoverTable(t.Context(), unused, 0); err != nil {
@@ -106,13 +106,13 @@ func TestATableIsKeptIfItsFirstCopyBeginsDuringTheAttempt(t *testing.T) {
 func TestAnAttemptThatFailsBeforeTheTopicsHoldsTheOutdatedOnes(t *testing.T) {
 	w := newFixture(t)
 	c := w.catchUp()
-	saved := &backup.State{ClusterID: c.ClusterID, Number: 1}
+	saved := &recoveryfile.State{ClusterID: c.ClusterID, Number: 1}
 	for name, version := range map[string]int64{"current": 1, "outdated": 2} {
 		topic, err := c.Live.Topics.Create(t.Context(), name, 1, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		saved.Topics = append(saved.Topics, backup.Topic{Name: name, ID: topic.ID, Version: version, Logs: []backup.Bounds{{}}})
+		saved.Topics = append(saved.Topics, recoveryfile.Topic{Name: name, ID: topic.ID, Version: version, Logs: []recoveryfile.Bounds{{}}})
 	}
 	if _, err := c.Archive().Write(t.Context(), saved); err != nil {
 		t.Fatal(err)
@@ -138,12 +138,12 @@ func TestTopicsAreHeldUntilTheDefaultRetentionIsRestored(t *testing.T) {
 	if err := c.Live.Configs.AlterConfig(t.Context(), metadata.BrokerConfigs, metadata.AllBrokers, keepForever); err != nil {
 		t.Fatal(err)
 	}
-	fields, revision, err := c.backupRedis().ReadHash(t.Context(), backup.Configs)
+	fields, revision, err := c.backupRedis().ReadHash(t.Context(), recoveryfile.Configs)
 	if err != nil {
 		t.Fatal(err)
 	}
-	saved := &backup.State{ClusterID: c.ClusterID, Number: 1, Revisions: map[string]string{backup.Configs: revision}}
-	saved.Hashes = map[string][]backup.Field{backup.Configs: fields}
+	saved := &recoveryfile.State{ClusterID: c.ClusterID, Number: 1, Revisions: map[string]string{recoveryfile.Configs: revision}}
+	saved.Hashes = map[string][]recoveryfile.Field{recoveryfile.Configs: fields}
 	if _, err := c.Archive().Write(t.Context(), saved); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
@@ -26,10 +26,10 @@ const (
 // versions is what Redis and the store know of one topic name. Any part may be nil.
 type versions struct {
 	name   string
-	have   *metadata.Topic // the topic in Redis
-	entry  *metadata.Table // the table that Redis has registered for that topic
-	saved  *backup.Topic   // the topic in the backup
-	tables []*remote.Found // the tables in the store that are readable, and not being deleted
+	have   *metadata.Topic     // the topic in Redis
+	entry  *metadata.Table     // the table that Redis has registered for that topic
+	saved  *recoveryfile.Topic // the topic in the backup
+	tables []*remote.Found     // the tables in the store that are readable, and not being deleted
 }
 
 // restoreTopics settles every topic name. A failure of one does not hold up the others.

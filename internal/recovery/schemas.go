@@ -5,20 +5,20 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )
 
 // planSchemas restores the schema registry: its index from the backup, by the rule of planHashes, and every schema in
 // the object store that Redis lacks. Tables may depend on those even if there is no backup.
-func (p *Plan) planSchemas(ctx context.Context, s Source, redis backup.Redis) error {
-	stored, revision, err := redis.ReadHash(ctx, backup.Schemas)
+func (p *Plan) planSchemas(ctx context.Context, s Source, redis recoveryfile.Redis) error {
+	stored, revision, err := redis.ReadHash(ctx, recoveryfile.Schemas)
 	if err != nil {
 		return err
 	}
-	var saved []backup.Field
+	var saved []recoveryfile.Field
 	if p.state != nil && (revision == "" || s.Backup != "") {
-		saved = p.state.Hashes[backup.Schemas]
+		saved = p.state.Hashes[recoveryfile.Schemas]
 	}
 	archive := schemastore.NewArchive(s.Store, s.NamespaceFolder())
 	r, err := archive.PlanRestore(ctx, fieldMap(stored), fieldMap(saved))
@@ -32,17 +32,17 @@ func (p *Plan) planSchemas(ctx context.Context, s Source, redis backup.Redis) er
 	if len(r.Index) > 0 || interrupted {
 		p.schemaTexts = fieldList(r.Texts)
 		p.Hashes = append(p.Hashes,
-			Hash{Name: backup.Schemas, Entries: r.Schemas, Action: Restore, fields: fieldList(r.Index)})
+			Hash{Name: recoveryfile.Schemas, Entries: r.Schemas, Action: Restore, fields: fieldList(r.Index)})
 	}
 	return nil
 }
 
 // restoreSchemaTexts must precede the index, which refers to the texts.
-func (p *Plan) restoreSchemaTexts(ctx context.Context, redis backup.Redis) error {
+func (p *Plan) restoreSchemaTexts(ctx context.Context, redis recoveryfile.Redis) error {
 	return redis.RestoreHash(ctx, schemastore.TextsHash(redis.Namespace), p.schemaTexts)
 }
 
-func fieldMap(fields []backup.Field) map[string]string {
+func fieldMap(fields []recoveryfile.Field) map[string]string {
 	m := make(map[string]string, len(fields))
 	for _, f := range fields {
 		m[string(f[0])] = string(f[1])
@@ -51,9 +51,9 @@ func fieldMap(fields []backup.Field) map[string]string {
 }
 
 // fieldList sorts by name, which puts the registry's ids before the versions that refer to them.
-func fieldList(m map[string]string) (fields []backup.Field) {
+func fieldList(m map[string]string) (fields []recoveryfile.Field) {
 	for _, name := range slices.Sorted(maps.Keys(m)) {
-		fields = append(fields, backup.Field{backup.Text(name), backup.Text(m[name])})
+		fields = append(fields, recoveryfile.Field{recoveryfile.Text(name), recoveryfile.Text(m[name])})
 	}
 	return fields
 }

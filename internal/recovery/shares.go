@@ -11,7 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/share/delivery"
 	"github.com/korvet-io/korvet/internal/share/sharestore"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -33,9 +33,9 @@ func (t Target) shares() *sharestore.Store {
 
 // planShareGroup takes from the backup the partitions in which Redis has no state of the group.
 func planShareGroup(
-	ctx context.Context, t Target, name string, saved []backup.Share, topics map[uuid.UUID]*Topic,
+	ctx context.Context, t Target, name string, saved []recoveryfile.Share, topics map[uuid.UUID]*Topic,
 ) (Group, error) {
-	saved = slices.DeleteFunc(slices.Clone(saved), func(s backup.Share) bool {
+	saved = slices.DeleteFunc(slices.Clone(saved), func(s recoveryfile.Share) bool {
 		topic := topics[s.TopicID]
 		return topic == nil || s.Partition < 0 || int(s.Partition) >= len(topic.Logs)
 	})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
 // untieredGap is how far above its last known end an untiered log continues. Records may have been appended after the
@@ -57,7 +57,7 @@ func (p *Plan) addBackupTopics(ctx context.Context, t Target, found *metadata.St
 }
 
 // untiered plans a topic without a table: it comes back empty.
-func (p *Plan) untiered(saved backup.Topic) Topic {
+func (p *Plan) untiered(saved recoveryfile.Topic) Topic {
 	t := Topic{
 		Name: saved.Name, ID: saved.ID, Configs: configsOf(saved), UpdatedMs: p.Backup.Time.UnixMilli(),
 		Action: Restore, inBackup: true, version: saved.Version,
@@ -75,7 +75,7 @@ func (p *Plan) untiered(saved backup.Topic) Topic {
 }
 
 // configsOf returns a copy of a topic's settings that is never nil.
-func configsOf(saved backup.Topic) map[string]string {
+func configsOf(saved recoveryfile.Topic) map[string]string {
 	configs := map[string]string{}
 	maps.Copy(configs, saved.Configs)
 	return topicconfig.JoinPins(configs, saved.Pinned)
@@ -95,7 +95,7 @@ func (t *Topic) grow(partitions int32) {
 
 // merge adds the backup's information to a topic that has a table. The settings of the higher version win. Without
 // versions the backup's do, unless it is outdated: changes reach it within seconds, and the table only at the next tick.
-func (t *Topic) merge(saved backup.Topic, b *Backup) {
+func (t *Topic) merge(saved recoveryfile.Topic, b *Backup) {
 	t.inBackup = true
 	laterInTable := saved.Version > 0 && t.version > saved.Version
 	laterInBackup := t.version > 0 && saved.Version > t.version
@@ -127,7 +127,7 @@ func (p *Plan) suspendRetention(ctx context.Context, s Source, t Target, found *
 	// In a Cluster, the topics can survive the shard with the defaults.
 	defaultsLost := false
 	if p.state == nil && t.Metadata.Sharded() && (found.Incomplete() || found.Recovering || p.restoresLogs()) {
-		revision, err := t.backupRedis().Revision(ctx, backup.Configs)
+		revision, err := t.backupRedis().Revision(ctx, recoveryfile.Configs)
 		if err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
 
@@ -107,11 +107,11 @@ func (f *Follower) checkOtherFolders(ctx context.Context, arrival *movestate.Mov
 	if err != nil {
 		return err
 	}
-	label, err := backup.Redis{Client: f.Redis.Redis, Namespace: f.Redis.Namespace}.LabelLocation(ctx)
+	label, err := recoveryfile.Redis{Client: f.Redis.Redis, Namespace: f.Redis.Namespace}.LabelLocation(ctx)
 	if err != nil {
 		return err
 	}
-	labelled := strings.TrimSuffix(label, backup.LabelFolder+"/"+path.Base(label))
+	labelled := strings.TrimSuffix(label, recoveryfile.LabelFolder+"/"+path.Base(label))
 	isOther := func(folder string) bool { return !f.isAt(folder) && !slices.Contains(arrival.Former, folder) }
 
 	for _, folder := range slices.Concat(folders, []string{labelled}) {
@@ -147,7 +147,7 @@ func (f *Follower) checkReaches(ctx context.Context, labelled, labelName string)
 		return err
 	}
 	return fmt.Errorf("%w: its tables are in %s, and 'korvet tables move' has not brought them to this store: %s",
-		movestate.ErrWrongStore, movestate.PathOf(labelled), backup.MissingLabelFix(f.Place.Folder+labelName))
+		movestate.ErrWrongStore, movestate.PathOf(labelled), recoveryfile.MissingLabelFix(f.Place.Folder+labelName))
 }
 
 // checkOnce is Check until that has passed.

@@ -16,7 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
@@ -248,7 +248,7 @@ func TestTheLatestBackupStaysTheLatest(t *testing.T) {
 	check(t, os.Chtimes(strings.TrimPrefix(r.source.Folder, "file://")+older, time.Time{}, time.Unix(1e9, 0)))
 	r.finish()
 
-	found, err := backup.NewArchive(r.Plain, r.target.Folder).Newest(t.Context(), "")
+	found, err := recoveryfile.NewArchive(r.Plain, r.target.Folder).Newest(t.Context(), "")
 	if err != nil || !slices.Equal(found.Corrupt, []string{r.target.Folder + backupName}) {
 		t.Errorf("a recovery tries %v: %v", found.Corrupt, err)
 	}

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 	"github.com/korvet-io/korvet/internal/wait"
 )
@@ -108,7 +108,7 @@ func (m *Mover) renewLatestBackup(ctx context.Context, p *plan) error {
 	var latest *file
 	clusters := map[string]bool{}
 	for name, f := range p.files {
-		if topFolder(name) != backup.Folder {
+		if topFolder(name) != recoveryfile.Folder {
 			continue
 		}
 		clusters[path.Dir(name)] = true

@@ -15,7 +15,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/health/inspect"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/test/faults/probe"
 	"github.com/korvet-io/korvet/test/harness"
 	"github.com/korvet-io/korvet/test/testseed"
@@ -133,8 +133,8 @@ func (r *historyRig) outlivesTheLogAndRedis() {
 	r.expectNothingToConsume("after a rewind")
 
 	r.deleteRecords(20)
-	r.await("a backup with the deletion", r.hasBackup(func(s *backup.State) bool {
-		return slices.ContainsFunc(s.Topics, func(t backup.Topic) bool { return t.Logs[0].Trimmed == 20 })
+	r.await("a backup with the deletion", r.hasBackup(func(s *recoveryfile.State) bool {
+		return slices.ContainsFunc(s.Topics, func(t recoveryfile.Topic) bool { return t.Logs[0].Trimmed == 20 })
 	}))
 	r.Brokers[0].Kill9()
 	r.LoseRedis()

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -21,8 +21,8 @@ func TestAProtectedTopicSurvivesEveryDeletionAndARewind(t *testing.T) {
 	r.alter(job.Topic, topicconfig.DeletionProtection+"=true")
 	r.requireProtected(job)
 
-	r.awaitBackup("the protection", func(s *backup.State) bool {
-		return slices.ContainsFunc(s.Topics, func(t backup.Topic) bool { return topicconfig.Protected(t.Configs) })
+	r.awaitBackup("the protection", func(s *recoveryfile.State) bool {
+		return slices.ContainsFunc(s.Topics, func(t recoveryfile.Topic) bool { return topicconfig.Protected(t.Configs) })
 	})
 	r.rewind(true)
 	r.requireProtected(job)

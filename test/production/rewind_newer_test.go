@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -61,9 +61,9 @@ func TestChangesAfterARewindOutliveTheRestore(t *testing.T) {
 	r.Redis.Do("HSET", "korvet:configs", ":rev", ahead, "group:g", `{"consumer.session.timeout.ms":"50000"}`)
 	r.commit("g", "changed", 40)
 	r.commit("g", "idle", 40)
-	r.awaitBackup("the last changes", func(s *backup.State) bool {
+	r.awaitBackup("the last changes", func(s *recoveryfile.State) bool {
 		committed := len(s.Groups) == 1 && len(s.Groups[0].Offsets) == 2 && s.Groups[0].Offsets[1].Offset == 40
-		return committed && s.Revisions[backup.Configs] == ahead && s.Topics[0].Version == 3
+		return committed && s.Revisions[recoveryfile.Configs] == ahead && s.Topics[0].Version == 3
 	})
 
 	catchUp := r.rewindWithoutStore()

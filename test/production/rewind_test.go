@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/test/harness"
@@ -92,17 +92,17 @@ func (r *rewindRig) awaitTables(topic string, n int) {
 	redistest.Eventually(r.T, fmt.Sprint(n, " tables of ", topic), func() bool { return r.tables(topic) == n })
 }
 
-func (r *rewindRig) awaitBackup(what string, ready func(*backup.State) bool) {
+func (r *rewindRig) awaitBackup(what string, ready func(*recoveryfile.State) bool) {
 	r.Helper()
 	redistest.Eventually(r.T, "a backup with "+what, r.hasBackup(ready))
 }
 
 // hasBackup returns a function that reports whether the newest backup is ready.
-func (r *rewindRig) hasBackup(ready func(*backup.State) bool) func() bool {
+func (r *rewindRig) hasBackup(ready func(*recoveryfile.State) bool) func() bool {
 	r.Helper()
 	store, err := objstore.Open(r.Context(), "file://"+r.tier, objstore.S3{})
 	r.must(err)
-	archive := backup.NewArchive(store, "file://"+r.tier+"/korvet/")
+	archive := recoveryfile.NewArchive(store, "file://"+r.tier+"/korvet/")
 	return func() bool {
 		found, err := archive.Newest(r.Context(), "")
 		return err == nil && found.State != nil && ready(found.State)
@@ -111,8 +111,8 @@ func (r *rewindRig) hasBackup(ready func(*backup.State) bool) func() bool {
 
 func (r *rewindRig) awaitBackupOf(topic string) {
 	r.Helper()
-	r.awaitBackup(topic, func(s *backup.State) bool {
-		return slices.ContainsFunc(s.Topics, func(t backup.Topic) bool { return t.Name == topic })
+	r.awaitBackup(topic, func(s *recoveryfile.State) bool {
+		return slices.ContainsFunc(s.Topics, func(t recoveryfile.Topic) bool { return t.Name == topic })
 	})
 }
 
@@ -287,8 +287,8 @@ func TestSchemasSettingsACLsAndCommitsOutliveARewindOfRedis(t *testing.T) {
 	id := register("forgotten")
 	r.commit("old", "events", 90)
 	r.commit("new", "plain", 80) // beyond the records that Redis will have
-	r.awaitBackup("the last changes", func(s *backup.State) bool {
-		return len(s.Groups) == 2 && strings.Contains(fmt.Sprint(s.Hashes[backup.Schemas]), ":forgotten")
+	r.awaitBackup("the last changes", func(s *recoveryfile.State) bool {
+		return len(s.Groups) == 2 && strings.Contains(fmt.Sprint(s.Hashes[recoveryfile.Schemas]), ":forgotten")
 	})
 
 	r.rewind(true)

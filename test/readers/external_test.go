@@ -20,7 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -182,7 +182,7 @@ func (f *externalCatalog) serves(t *testing.T, engine string, s engineSettings) 
 			return fmt.Errorf("the catalog has the table: %v", err)
 		}
 		left, err := f.objects().Folders(t.Context(), f.path+"/korvet/")
-		shared := []string{backup.Folder, backup.LabelFolder, tables.LiveMarkers}
+		shared := []string{recoveryfile.Folder, recoveryfile.LabelFolder, tables.LiveMarkers}
 		left = slices.DeleteFunc(left, func(name string) bool { return slices.Contains(shared, name) })
 		if err != nil || len(left) > 0 {
 			return fmt.Errorf("%v are left, %v", left, err)

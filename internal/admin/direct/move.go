@@ -10,7 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/tiermove"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
@@ -111,7 +111,7 @@ func checkMove(ctx context.Context, c *config.Config, m *tiermove.Mover) error {
 // isLabelledFor reports whether a store has a cluster's label. Up to 0.5.0, stores have none.
 func isLabelledFor(ctx context.Context, p movestate.Place, clusterID string) (bool, error) {
 	var labels []string
-	folder := p.Folder + backup.LabelFolder + "/"
+	folder := p.Folder + recoveryfile.LabelFolder + "/"
 	err := p.Store.List(ctx, folder, func(o objstore.Object) error {
 		labels = append(labels, strings.TrimPrefix(o.Location, folder))
 		return nil

@@ -17,7 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
@@ -103,7 +103,7 @@ func (s *Storage) repairTargets(ctx context.Context) (targets []tablerepair.Targ
 	return targets, nil
 }
 
-// ErrNoLabel means that the store may be an empty one in the place of the cluster's. See backup.Label.
+// ErrNoLabel means that the store may be an empty one in the place of the cluster's. See recoveryfile.Label.
 var ErrNoLabel = errors.New("the store lacks this cluster's data")
 
 // checkLabel returns ErrNoLabel for a store that brokers would treat as down. It writes no label.
@@ -112,12 +112,12 @@ func (s *Storage) checkLabel(ctx context.Context) error {
 	if err != nil || len(stored.Tables) == 0 {
 		return err
 	}
-	recorded, err := backup.Redis{Client: s.Redis, Namespace: s.cfg.Namespace}.LabelLocation(ctx)
+	recorded, err := recoveryfile.Redis{Client: s.Redis, Namespace: s.cfg.Namespace}.LabelLocation(ctx)
 	if err != nil {
 		return err
 	}
 
-	label := s.Settings.NamespaceFolder() + backup.LabelFolder + "/" + stored.ClusterID
+	label := s.Settings.NamespaceFolder() + recoveryfile.LabelFolder + "/" + stored.ClusterID
 	if _, err := s.Store.Read(ctx, label); !errors.Is(err, objstore.ErrNotFound) {
 		return err
 	}
@@ -128,5 +128,5 @@ func (s *Storage) checkLabel(ctx context.Context) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%w: %s", ErrNoLabel, backup.MissingLabelFix(label))
+	return fmt.Errorf("%w: %s", ErrNoLabel, recoveryfile.MissingLabelFix(label))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/recovery"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
 
@@ -42,7 +42,7 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 		return nil
 	}
 	if label := d.missingLabel(ctx, s); label != "" {
-		return []Finding{check.Fail("the store lacks this cluster's data", backup.MissingLabelFix(label))}
+		return []Finding{check.Fail("the store lacks this cluster's data", recoveryfile.MissingLabelFix(label))}
 	}
 	findings := slices.Concat(d.strandedTables(ctx, s), d.rewound(ctx, s, found), unfinishedMove(ctx, s))
 	return append(findings, d.backupState(ctx, s, found))
@@ -72,7 +72,7 @@ func unfinishedMove(ctx context.Context, s *direct.Storage) []Finding {
 // missingLabel returns the location of the store's label if it is not there, and otherwise "". Other checks report a
 // failure of Redis or the store.
 func (d diagnosis) missingLabel(ctx context.Context, s *direct.Storage) string {
-	label, _ := backup.Redis{Client: s.Redis, Namespace: d.Namespace}.LabelLocation(ctx)
+	label, _ := recoveryfile.Redis{Client: s.Redis, Namespace: d.Namespace}.LabelLocation(ctx)
 	if !strings.HasPrefix(label, s.Settings.NamespaceFolder()) {
 		return ""
 	}
@@ -118,7 +118,7 @@ const rewindReportAge = 7 * 24 * time.Hour
 // rewound reports a Redis that is older than the backup, and what the last catch-up left to the operator.
 func (d diagnosis) rewound(ctx context.Context, s *direct.Storage, found *metadata.StoredState) (findings []Finding) {
 	check := Check{Area: "recovery"}
-	redis := backup.Redis{Client: s.Redis, Namespace: d.Namespace}
+	redis := recoveryfile.Redis{Client: s.Redis, Namespace: d.Namespace}
 	report, err := redis.RewindReport(ctx)
 	if err == nil && report.Generation == found.Generation && time.Since(report.Time) < rewindReportAge {
 		prefix := "Redis went back in time at " + report.Time.Format(time.RFC3339) + ": "
@@ -149,12 +149,12 @@ func (d diagnosis) backupState(ctx context.Context, s *direct.Storage, found *me
 		return check.Warn("the backup is off: untiered topics, groups, settings and ACLs would be lost with Redis",
 			"set korvet.storage.remote.backup.enabled=true")
 	}
-	progress, err := backup.Redis{Client: s.Redis, Namespace: d.Namespace}.Progress(ctx)
+	progress, err := recoveryfile.Redis{Client: s.Redis, Namespace: d.Namespace}.Progress(ctx)
 	if progress.Failure != "" {
 		return check.Fail("the backup is failing: "+progress.Failure,
 			"let the storage workers list, read, write and delete objects in this folder")
 	}
-	var newest backup.Found
+	var newest recoveryfile.Found
 	if err == nil {
 		newest, err = archive.Newest(ctx, found.ClusterID)
 	}
@@ -174,7 +174,7 @@ func (d diagnosis) backupState(ctx context.Context, s *direct.Storage, found *me
 }
 
 // missingTopic names a topic that should be in a backup and is not. state may be nil.
-func missingTopic(found *metadata.StoredState, state *backup.State) string {
+func missingTopic(found *metadata.StoredState, state *recoveryfile.State) string {
 	saved := map[string]bool{}
 	if state != nil {
 		for _, t := range state.Topics {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
 const (
@@ -24,12 +24,12 @@ func (w *workerRole) openBackup() {
 		return
 	}
 	installation, _ := p.guards.metadata.Expected()
-	settings := backup.Settings{
+	settings := recoveryfile.Settings{
 		ClusterID: installation.ClusterID, Generation: installation.Generation, CreatedBy: p.createdBy(),
 		Interval: c.Interval, Key: c.Key,
 	}
-	sources := backup.Sources{
-		Redis:     backup.Redis{Client: p.redis, Namespace: p.cfg.Namespace},
+	sources := recoveryfile.Sources{
+		Redis:     recoveryfile.Redis{Client: p.redis, Namespace: p.cfg.Namespace},
 		Metadata:  backupMetadata{p.store.Topics, p.store.Configs},
 		Groups:    groupcoord.NewRedisStore(p.redis, p.cfg.Namespace, "", p.cfg.Redis.Timeout),
 		LogRanges: p.localStore.LogRanges, Activity: w.activityFeed().Poll, ArchiveSchemas: p.schemas.ArchiveAll,
@@ -38,12 +38,12 @@ func (w *workerRole) openBackup() {
 	if p.guards.messages != p.guards.metadata {
 		sources.Messages = p.messages
 	}
-	archive := backup.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
+	archive := recoveryfile.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
 	p.metrics.BackupEnabled()
-	w.backup = backup.NewWriter(settings, sources, archive, p.metrics, p.log.With(componentKey, "worker"))
+	w.backup = recoveryfile.NewWriter(settings, sources, archive, p.metrics, p.log.With(componentKey, "worker"))
 }
 
-// backupMetadata implements backup.Metadata.
+// backupMetadata implements recoveryfile.Metadata.
 type backupMetadata struct {
 	*metadata.Topics
 	*metadata.Configs

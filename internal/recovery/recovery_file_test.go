@@ -10,13 +10,13 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-func (w *fixture) backUp(age time.Duration, content backup.Content) {
+func (w *fixture) backUp(age time.Duration, content recoveryfile.Content) {
 	w.Helper()
-	s := &backup.State{ClusterID: "cluster", Number: 1, Time: time.UnixMilli(appended).Add(-age), Content: content}
+	s := &recoveryfile.State{ClusterID: "cluster", Number: 1, Time: time.UnixMilli(appended).Add(-age), Content: content}
 	if _, err := w.source.Archive().Write(w.Context(), s); err != nil {
 		w.Fatal(err)
 	}
@@ -26,17 +26,17 @@ func TestRecoveryRestoresTheBackupWhereverItIsInterrupted(t *testing.T) {
 	w := newFixture(t)
 	w.table("tiered", earlier, 2, nil, run{0, 0, 50}, run{1, 0, 5})
 	configs := map[string]string{"remote.storage.enable": "true", "retention.ms": "999"}
-	w.backUp(0, backup.Content{
-		Topics: []backup.Topic{
+	w.backUp(0, recoveryfile.Content{
+		Topics: []recoveryfile.Topic{
 			{
 				Name: "tiered", ID: earlier, Configs: configs,
-				Logs: []backup.Bounds{{Start: 10, End: 70}, {Start: 8, End: 9}},
+				Logs: []recoveryfile.Bounds{{Start: 10, End: 70}, {Start: 8, End: 9}},
 			},
-			{Name: "untiered", ID: later1, Logs: []backup.Bounds{{End: 7}}},
+			{Name: "untiered", ID: later1, Logs: []recoveryfile.Bounds{{End: 7}}},
 		},
-		Hashes: map[string][]backup.Field{backup.ACLs: {{"acl", "1"}}, "widgets": {{"a", "b"}}},
-		Groups: []backup.Group{{
-			Name: "g", Offsets: []backup.Offset{{TopicID: earlier, Offset: 60}, {TopicID: later1, Offset: 3}},
+		Hashes: map[string][]recoveryfile.Field{recoveryfile.ACLs: {{"acl", "1"}}, "widgets": {{"a", "b"}}},
+		Groups: []recoveryfile.Group{{
+			Name: "g", Offsets: []recoveryfile.Offset{{TopicID: earlier, Offset: 60}, {TopicID: later1, Offset: 3}},
 		}},
 	})
 	plan, _ := w.make()
@@ -59,7 +59,7 @@ func TestRecoveryRestoresTheBackupWhereverItIsInterrupted(t *testing.T) {
 			bounds = append(bounds, v.LogStart, redisstream.EndOffset(v.LastSeq))
 		}
 		committed, _, _ := w.target.groups().Committed(t.Context(), "g")
-		for _, o := range backup.GroupOf("g", committed).Offsets {
+		for _, o := range recoveryfile.GroupOf("g", committed).Offsets {
 			bounds = append(bounds, o.Offset)
 		}
 		const above = untieredGap + 7
@@ -90,8 +90,8 @@ func TestRetentionIsSuspendedUnlessItIsKnown(t *testing.T) {
 		w.table("a", later1, 1, iceberg.Properties{tables.ConfigsProperty: c.table}, run{0, 0, 9})
 		if c.backupAge > 0 {
 			configs := map[string]string{"remote.storage.enable": "true"}
-			w.backUp(c.backupAge, backup.Content{Topics: []backup.Topic{{
-				Name: "a", ID: later1, Configs: configs, Logs: []backup.Bounds{{}},
+			w.backUp(c.backupAge, recoveryfile.Content{Topics: []recoveryfile.Topic{{
+				Name: "a", ID: later1, Configs: configs, Logs: []recoveryfile.Bounds{{}},
 			}}})
 		}
 		plan := w.recover()
@@ -110,7 +110,7 @@ func TestTheHigherVersionOfATopicWinsWhateverTheTimes(t *testing.T) {
 	for version, want := range map[int64]string{1: "table", 3: "backup"} {
 		for _, skew := range []int64{-1000, 1000} {
 			topic := Topic{Configs: map[string]string{"from": "table"}, UpdatedMs: appended + skew, version: 2}
-			saved := backup.Topic{Configs: map[string]string{"from": "backup"}, Version: version}
+			saved := recoveryfile.Topic{Configs: map[string]string{"from": "backup"}, Version: version}
 			topic.merge(saved, &Backup{Time: time.UnixMilli(appended), Outdated: true})
 			if got := topic.Configs["from"]; got != want {
 				t.Errorf("version %d in the backup, skew %d: the settings are from the %s", version, skew, got)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/recovery/backup"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
 // staleAfter is how much newer than a backup a copied record must be to prove that the backup had stopped. It is
@@ -30,12 +30,12 @@ type Hash struct {
 	Name    string `json:"name"`
 	Entries int    `json:"entries"`
 	Action  string `json:"action"`
-	fields  []backup.Field
+	fields  []recoveryfile.Field
 }
 
 // readBackup finds the backup of the plan's cluster, or of the cluster that wrote last if Redis names none.
 func (p *Plan) readBackup(ctx context.Context, s Source) (err error) {
-	var found backup.Found
+	var found recoveryfile.Found
 	switch archive := s.Archive(); {
 	case s.Backup != "":
 		found.Location = s.Backup
@@ -81,27 +81,27 @@ func (p *Plan) checkBackupAge() {
 
 // planHashes restores the hashes that Redis lacks. A hash that survived is newer than the backup, so it is extended
 // only if the operator chose the backup. Users are the exception, since the first may be created before the recovery.
-func (p *Plan) planHashes(ctx context.Context, s Source, redis backup.Redis) error {
+func (p *Plan) planHashes(ctx context.Context, s Source, redis recoveryfile.Redis) error {
 	if p.state == nil {
 		return nil
 	}
-	hashes := map[string][]backup.Field{}
+	hashes := map[string][]recoveryfile.Field{}
 	for name, fields := range p.state.Hashes {
-		if slices.Contains([]string{backup.Configs, backup.ACLs, backup.Quotas}, name) {
+		if slices.Contains([]string{recoveryfile.Configs, recoveryfile.ACLs, recoveryfile.Quotas}, name) {
 			hashes[name] = fields
-		} else if name != backup.Schemas { // see planSchemas
+		} else if name != recoveryfile.Schemas { // see planSchemas
 			p.notRestored("the backup's %s, which only a newer version of korvet can restore", name)
 		}
 	}
 	const setting = "korvet.storage.remote.backup.encryption-key"
 	switch users, err := p.state.OpenUsers(s.Key); {
-	case errors.Is(err, backup.ErrWrongKey):
+	case errors.Is(err, recoveryfile.ErrWrongKey):
 		p.notRestored("users: %s is missing or wrong. Correct it, and repeat with --backup %s",
 			setting, p.Backup.Location)
 	case err != nil:
 		return err
 	case len(users) > 0:
-		hashes[backup.Users] = users
+		hashes[recoveryfile.Users] = users
 	case p.state.HasUsers:
 		p.notRestored("users that Redis lacks: they are backed up only with %s. Add them with korvet users create",
 			setting)
@@ -112,10 +112,10 @@ func (p *Plan) planHashes(ctx context.Context, s Source, redis backup.Redis) err
 			return err
 		}
 		h := Hash{Name: name, Entries: len(hashes[name]), Action: Keep, fields: hashes[name]}
-		if name == backup.Users {
+		if name == recoveryfile.Users {
 			h.Entries-- // the key of HTTP tokens
 		}
-		usersLost := name == backup.Users && p.metadataLost
+		usersLost := name == recoveryfile.Users && p.metadataLost
 		if revision == "" || s.Backup != "" || usersLost {
 			h.Action = Restore
 		}

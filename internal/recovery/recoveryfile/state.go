@@ -1,7 +1,7 @@
-// Package backup keeps copies of a cluster's state in the object store, so that korvet recover can restore what the
+// Package recoveryfile keeps copies of a cluster's state in the object store, so that korvet recover can restore what the
 // tables do not hold: topics, dynamic settings, ACLs, quotas, users, schemas and committed offsets.
 // See docs/adr/redis-loss.md#the-backup.
-package backup
+package recoveryfile
 
 import (
 	"encoding/base64"

@@ -219,6 +219,9 @@ func (b *Broker) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if b.child != nil {
+		datadir.RecordSettings(b.child.Dir(), b.opt.Values)
+	}
 	if b.child != nil && b.member == nil {
 		datadir.RecordStore(b.child.Dir(), &b.cfg)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/tiermove"
@@ -48,6 +49,7 @@ func (c *Creation) attempt(ctx context.Context) (*repository.Manifest, error) {
 
 	// The second mark is written after the versions were read. A member's Redis that has it is no older than they are.
 	m := &repository.Manifest{Time: time.Now().UTC(), CreatedBy: c.CreatedBy, Keep: c.Keep, Origin: c.Origin}
+	c.lease.change(func(t *metadata.BackupTarget) { t.Snapshot = later(t.Snapshot, m.Time) })
 	m.Mark, err = c.lease.hold(ctx)
 	if err != nil {
 		return nil, err

@@ -21,6 +21,8 @@ type Creation struct {
 	Store  movestate.Place // zero without a remote tier
 	// Snapshot returns Redis's data at a moment during the call, at which FindMark would find the mark.
 	Snapshot func(ctx context.Context, mark string) (*redisproc.Snapshot, error)
+	// CheckTables fails if the store has lost a file with records, or a part of one.
+	CheckTables func(context.Context) error
 
 	Repository *repository.Repository
 	// CheckRoom fails if the repository should not take so many more bytes.
@@ -81,6 +83,14 @@ func (c *Creation) run(ctx context.Context) (*Created, error) {
 		return nil, err
 	}
 
+	c.Progress.Begin("checking the tables", 0, 0)
+	if err := c.CheckTables(ctx); err != nil {
+		return nil, fmt.Errorf("%w; earlier backups are kept", err)
+	}
+	if lost := c.files.lostHistory; lost != "" {
+		c.Warn(fmt.Sprintf("an earlier snapshot, tag or branch of a table stays unreadable, because %q is missing", lost))
+	}
+
 	c.Progress.Begin("writing the manifest", 0, 0)
 	if err := c.lease.confirm(ctx); err != nil {
 		return nil, err
@@ -124,6 +134,9 @@ func (c *Creation) openWriter(ctx context.Context) (err error) {
 	case previous.Generation != c.Origin.Generation:
 		return fmt.Errorf("%s has backups from before a restore or a recovery of this cluster, or of a restored copy: %s",
 			c.Repository.Location, advice)
+	case previous.Time.After(c.lease.read().Snapshot):
+		return fmt.Errorf("%s has backups that this Redis does not know, so it is a copy or has gone back in time: %s",
+			c.Repository.Location, advice)
 	}
 
 	c.Keep = max(cmp.Or(c.Keep, previous.Keep), 1)
@@ -131,12 +144,10 @@ func (c *Creation) openWriter(ctx context.Context) (err error) {
 }
 
 func (c *Creation) warnIfEmptied() {
-	c.lease.change(func(t *metadata.BackupTarget) {
-		if !t.Newest.IsZero() {
-			c.Warn(t.String() + " has lost its earlier backups: check that it is mounted")
-		}
-		t.Newest = time.Time{}
-	})
+	if record := c.lease.read(); !record.Newest.IsZero() {
+		c.Warn(fmt.Sprintf("%s has lost its earlier backups, and now keeps %d: check its disk and its mount", record, c.Keep))
+	}
+	c.lease.change(func(t *metadata.BackupTarget) { t.Newest = time.Time{} })
 }
 
 // copyAhead copies the tables as they are now, which keeps the hold short and the backup recent.

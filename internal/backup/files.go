@@ -22,6 +22,8 @@ type fileCopier struct {
 	writer    *repository.Writer
 	progress  *tiermove.Progress
 	gone      map[string]bool // the files that an earlier pass could not read
+	// lostHistory is a file of an earlier snapshot that the last pass lacked, or "".
+	lostHistory string
 }
 
 func newFileCopier(source movestate.Place, w *repository.Writer, p *tiermove.Progress) *fileCopier {
@@ -90,6 +92,7 @@ func (c *fileCopier) copy(ctx context.Context, files []tiermove.File) (entries [
 		return nil, err
 	}
 
+	c.lostHistory = ""
 	for _, f := range files {
 		entry, has := c.writer.Has(f)
 		if has {
@@ -97,9 +100,13 @@ func (c *fileCopier) copy(ctx context.Context, files []tiermove.File) (entries [
 			continue
 		}
 
-		// Only Redis knows which L0 objects it needs. One that was gone before its snapshot is not among them.
-		if f.Needed || (f.Constant && !c.gone[f.Name]) {
+		// Another attempt cannot bring back an L0 object or a file of an earlier snapshot that was already gone.
+		justDeleted := (f.Constant || f.History) && !c.gone[f.Name]
+		if f.Needed || justDeleted {
 			err = fmt.Errorf("%w: %q is missing", errMovedOn, c.source.Folder+f.Name)
+		}
+		if f.History {
+			c.lostHistory = c.source.Folder + f.Name
 		}
 		c.gone[f.Name] = true
 	}

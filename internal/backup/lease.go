@@ -81,13 +81,21 @@ func (l *lease) replaceRecords(ctx context.Context) error {
 	for i, t := range targets {
 		samePlace := t.String() == l.record.String()
 		if samePlace || t.ID == l.record.ID {
-			l.record.Newest = t.Newest
+			l.record.Newest = later(l.record.Newest, t.Newest)
+			l.record.Snapshot = later(l.record.Snapshot, t.Snapshot)
 		}
 		if t.ID != l.record.ID && !t.Running && (samePlace || i >= maxTargets) {
 			err = errors.Join(err, l.redis.ForgetBackupTarget(ctx, t.ID))
 		}
 	}
 	return err
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
 }
 
 // keep renews the lease until ctx ends, or until the backup cannot go on. An outage of Redis does not stop the copying.
@@ -145,6 +153,12 @@ func (l *lease) hold(ctx context.Context) (mark string, _ error) {
 	mark = rand.Text()
 	l.change(func(t *metadata.BackupTarget) { t.Mark = mark })
 	return mark, l.confirm(ctx)
+}
+
+func (l *lease) read() metadata.BackupTarget {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.record
 }
 
 func (l *lease) change(apply func(*metadata.BackupTarget)) {

@@ -18,6 +18,8 @@ import (
 	"github.com/korvet-io/korvet/internal/tiermove"
 )
 
+var errInterrupted = errors.New("the command was interrupted: repeat it to continue")
+
 // backupFlags are the flags that the subcommands of korvet backup share.
 type backupFlags struct {
 	redisFlags
@@ -140,8 +142,10 @@ func (f *backupFlags) create(ctx context.Context, e *env, o backup.CreateOptions
 	o.Progress = progress
 	o.Warn = e.warn
 	o.CreatedBy = "korvet " + version()
-	created, err := direct.CreateBackup(ctx, c, givenSettings(f.values), target, o)
+	created, err := direct.CreateBackup(ctx, c, f.values.All(), target, o)
 	switch {
+	case err != nil && ctx.Err() != nil:
+		return errInterrupted
 	case err != nil:
 		return err
 	case f.json:
@@ -160,15 +164,4 @@ func (f *backupFlags) create(ctx context.Context, e *env, o backup.CreateOptions
 
 func backupContent(s repository.Summary) string {
 	return fmt.Sprintf("Redis and %s, %s in %s", count(s.Tables, "table"), sizeText(s.Bytes), count(s.Files, "file"))
-}
-
-// givenSettings returns the settings that are not defaults, with secrets masked.
-func givenSettings(values *config.Values) map[string]string {
-	given := map[string]string{}
-	for _, v := range values.All() {
-		if v.Given() {
-			given[v.Name] = v.Text
-		}
-	}
-	return given
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +20,7 @@ import (
 
 // placesInstallation matches the settings that say where an installation runs. A restored one has its own.
 var placesInstallation = regexp.MustCompile(
-	`^korvet\.((storage\.local\.)?redis\.|peer|storage\.remote\.(path|s3\.)|broker\.id$)|[.-](host|port)$`)
+	`^korvet\.((storage\.local\.)?redis\.|peer|storage\.remote\.(path|s3\.)|broker\.id$)|(advertised-host|port)$`)
 
 type restoreFlags struct {
 	backupFlags
@@ -71,6 +71,9 @@ func (f *restoreFlags) restore(ctx context.Context, e *env) error {
 	defer stop()
 	steps := &backup.Restoration{Repository: repo, Manifest: m, SkipDamaged: f.skipDamaged, Progress: progress}
 	restored, err := direct.Restore(ctx, *c, steps, e.err)
+	if err != nil && ctx.Err() != nil {
+		return errInterrupted
+	}
 	if err != nil {
 		return err
 	}
@@ -84,7 +87,7 @@ func (f *restoreFlags) restore(ctx context.Context, e *env) error {
 	if f.json {
 		return printJSON(e.out, restored)
 	}
-	f.printRestored(e.out, c, restored)
+	f.printRestored(e, c, restored)
 	return nil
 }
 
@@ -104,21 +107,39 @@ func changedSettings(original map[string]string, present *config.Values) (change
 	return changed
 }
 
-func (f *restoreFlags) printRestored(out io.Writer, c *config.Config, r *direct.Restored) {
-	fmt.Fprintf(out, "Restored the state of %s to %s: %s.\n", when(r.Time.UnixMilli()), r.DataDir, backupContent(r.Summary))
+func (f *restoreFlags) printRestored(e *env, c *config.Config, r *direct.Restored) {
+	fmt.Fprintf(e.out, "Restored the state of %s to %s: %s.\n", when(r.Time.UnixMilli()), r.DataDir, backupContent(r.Summary))
 	if r.Store != "" {
-		fmt.Fprintf(out, "The tables are in %s.\n", r.Store)
+		fmt.Fprintf(e.out, "The tables are in %s.\n", r.Store)
 	}
 
 	switch {
 	case c.Redis.Peers.Enabled():
-		fmt.Fprintln(out, "Start this member, and the others with empty data directories.")
+		fmt.Fprintln(e.out, "Start this member, and the others with empty data directories.")
 	case c.Redis.Configured:
-		fmt.Fprintln(out, "Your Redis has not been changed. Start it on the append-only file in that directory, and then "+
+		fmt.Fprintln(e.out, "Your Redis has not been changed. Start it on the append-only file in that directory, and then "+
 			"the brokers: see 'Your own Redis' in docs/guides/backup.md.")
-	case f.dataDir != "":
-		fmt.Fprintf(out, "Start the broker with --korvet.redis.child=true --korvet.redis.data-dir=%s\n", shellword.Quote(r.DataDir))
 	default:
-		fmt.Fprintln(out, "Start the broker with the same settings.")
+		fmt.Fprintf(e.out, "Start the broker with the settings that this command had:\n  %s\n", f.startCommand(e, r.DataDir))
 	}
+}
+
+// startCommand names the settings file, which a server would not find by itself and which may require logins.
+func (f *restoreFlags) startCommand(e *env, dir string) string {
+	file := f.findFile(e)
+	if file != "" && file == e.serviceFile && f.dataDir == "" {
+		return "sudo systemctl start korvet"
+	}
+
+	command := "korvet server --korvet.redis.child=true --korvet.redis.data-dir=" + shellword.Quote(dir)
+	if file != "" {
+		command += " --config " + shellword.Quote(file)
+	}
+	for _, v := range f.values.All() {
+		isFlag := slices.ContainsFunc(e.settings, func(flag string) bool { return strings.HasPrefix(flag, "--"+v.Name+"=") })
+		if isFlag && !strings.Contains(command, "--"+v.Name+"=") {
+			command += " --" + v.Name + "=" + shellword.Quote(v.Text)
+		}
+	}
+	return command
 }

@@ -56,7 +56,7 @@ func OpenRestore(c *config.Config) (*Restore, error) {
 		err = os.MkdirAll(dir, 0o700)
 	}
 	if err == nil {
-		err = checkUser(dir)
+		err = CheckUser(dir)
 	}
 	if err != nil {
 		return nil, err
@@ -78,8 +78,8 @@ func OpenRestore(c *config.Config) (*Restore, error) {
 	return r, nil
 }
 
-// checkUser keeps root from filling a service's directory with files that the service could not open.
-func checkUser(dir string) error {
+// CheckUser keeps root from filling a service's directory with files that the service could not open.
+func CheckUser(dir string) error {
 	info, err := os.Stat(dir)
 	if err == nil && os.Geteuid() == 0 && !isOwnDirectory(fs.FileInfoToDirEntry(info)) {
 		return fmt.Errorf("%s belongs to another user: run the command as the broker's user, as with 'sudo -u korvet'", dir)

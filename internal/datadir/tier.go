@@ -53,9 +53,11 @@ func findLocalTier(c *config.Config) (t localTier, err error) {
 func (t localTier) location() string { return "file://" + t.dir }
 
 // isAt reports whether a path leads to the tier's directory.
-func (t localTier) isAt(path string) bool {
-	here, errHere := os.Stat(t.dir)
-	there, errThere := os.Stat(path)
+func (t localTier) isAt(path string) bool { return isSameFile(t.dir, path) }
+
+func isSameFile(a, b string) bool {
+	here, errHere := os.Stat(a)
+	there, errThere := os.Stat(b)
 	return errHere == nil && errThere == nil && os.SameFile(here, there)
 }
 
@@ -123,6 +125,9 @@ func ChooseTier(ctx context.Context, c *config.Config, hasChild bool, log *slog.
 		if err := useLocalTier(ctx, c, log); err != nil {
 			return err
 		}
+		if err := followRenamedStore(ctx, c, log); err != nil {
+			return err
+		}
 	}
 	if !c.MayTierInDataDir() {
 		return nil
@@ -141,6 +146,9 @@ func useLocalTier(ctx context.Context, c *config.Config, log *slog.Logger) error
 		return err
 	}
 
+	if err := t.checkUnshared(c, log); err != nil {
+		return err
+	}
 	if err := t.undoRelocation(); err != nil {
 		return err
 	}

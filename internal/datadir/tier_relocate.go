@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/tiermove"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
@@ -24,6 +25,21 @@ const (
 	nextFolder     = ".relocating"
 	replacedFolder = ".replaced"
 )
+
+// checkUnshared covers a copy of a data directory whose tier is a symbolic link, so that both have the same tables.
+func (t *localTier) checkUnshared(c *config.Config, log *slog.Logger) error {
+	own, _ := Dir(c) // findLocalTier has found it.
+	original := filepath.Dir(t.recorded)
+	if !c.MayTierInDataDir() || t.dir != t.recorded || isSameFile(own, original) || !redisproc.HasFiles(original) {
+		return nil
+	}
+
+	if redisproc.HasOwner(original) {
+		return fmt.Errorf("the broker in %s uses the same tables, through a symbolic link: copy them with 'cp -aL'", original)
+	}
+	log.Warn("another data directory has the same tables through a symbolic link: never start it again", "dir", original)
+	return nil
+}
 
 // relocate makes the tables refer to the tier's present directory.
 func (t *localTier) relocate(ctx context.Context, log *slog.Logger) error {
@@ -74,8 +90,11 @@ func (t *localTier) relocateNamespace(ctx context.Context, files objstore.Store,
 	if !config.IsTablePath(t.dir) {
 		return errors.New("its path has characters that tables cannot use")
 	}
+	if _, err := os.Readlink(filepath.Join(t.dir, namespace)); err == nil {
+		return fmt.Errorf("its folder %s is a symbolic link, so the original may still use it", namespace)
+	}
 
-	log.Info("the data directory was moved or copied: updating the paths in its tables", "from", arrival.To, "to", here.Folder)
+	log.Info("the tables were moved or copied: updating the paths in them", "from", arrival.To, "to", here.Folder)
 	next := t.location() + "/" + nextFolder + "/" + namespace + "/"
 	relocation := tiermove.Import{
 		Source:  movestate.Place{Store: objstore.Rebase(files, arrival.To, here.Folder), Folder: arrival.To},
@@ -94,13 +113,13 @@ func (t *localTier) relocateNamespace(ctx context.Context, files objstore.Store,
 	return errors.Join(err, t.undoRelocation())
 }
 
-// linkUnlisted keeps the data files that no current version lists. If the directory was copied under traffic, they may
-// be the only source for a repair. Otherwise they are swept as orphans.
+// linkUnlisted keeps all that a move would leave behind, except outdated metadata. If the directory was copied under
+// traffic, unlisted data files may be the only source for a repair. Otherwise they are swept as orphans.
 func linkUnlisted(ctx context.Context, p movestate.Place, link func(name string) error) error {
 	return p.Store.List(ctx, p.Folder, func(o objstore.Object) error {
 		name := strings.TrimPrefix(o.Location, p.Folder)
 		_, inTable, _ := strings.Cut(name, "/")
-		if !strings.HasPrefix(inTable, "data/") {
+		if strings.HasPrefix(inTable, "metadata/") || strings.HasPrefix(name, movestate.Prefix) {
 			return nil
 		}
 

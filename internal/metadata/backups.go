@@ -31,6 +31,8 @@ type BackupTarget struct {
 	Newest   time.Time `json:"newest,omitzero"`   // the time of the newest whole backup
 	Failure  string    `json:"failure,omitempty"` // of the last run
 
+	// Snapshot is the latest time that a run has given its backup. Unlike Newest, it is stored before the manifest.
+	Snapshot time.Time `json:"snapshot,omitzero"`
 	// Mark is a random text that the run looks for in its snapshot. While it is set and the run lasts, no file is deleted.
 	Mark string `json:"mark,omitempty"`
 

@@ -160,7 +160,12 @@ func (f files) List(ctx context.Context, folder string, each func(Object) error)
 	if err != nil {
 		return wrap("list", folder, err)
 	}
-	err = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
+
+	start := root
+	if _, err := os.Readlink(root); err == nil { // A walk follows a link only with a trailing slash.
+		start += "/"
+	}
+	err = filepath.WalkDir(start, func(name string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) { // removed concurrently, or never written
 			return f.checkRoot()
 		}

@@ -232,12 +232,11 @@ func (c *copier) translate(ctx context.Context, p *plan, f *file) (content, erro
 		return nil, err
 	}
 	translated, err := f.table.List(f.role, data, func(location string, role tables.Role) (int64, error) {
-		if role == tables.RoleData && c.options.AllowGaps {
-			return 0, nil // The length of a data file does not change.
-		}
-
 		name, _ := f.table.nameOf(location) // the planner has checked it
 		child := p.files[name]
+		if child != nil && role == tables.RoleData && (child.waived || c.options.AllowGaps) {
+			return 0, nil // The length of a data file does not change.
+		}
 		if child == nil || !child.copied {
 			return 0, errLacksChild
 		}

@@ -67,18 +67,23 @@ func (i *Import) Run(ctx context.Context) (gaps []string, _ error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// A snapshot that was already unreadable in the original must not keep the present rows from being restored.
+	for _, f := range p.files {
+		f.waived = f.missing && !f.current
+	}
 	if err := i.copyAll(ctx, p); err != nil {
 		return nil, err
 	}
 
-	needed := p.missing(func(f *file) bool { return !i.AllowGaps || f.role != tables.RoleData })
+	needed := p.missing(func(f *file) bool { return !f.waived && (!i.AllowGaps || f.role != tables.RoleData) })
 	if len(needed) > 0 {
 		return nil, fmt.Errorf("%w: %q", ErrMissing, slices.Min(needed))
 	}
 	if err := i.checkOwner(ctx); err != nil {
 		return nil, err
 	}
-	return p.missing(func(*file) bool { return true }), i.Target.Write(ctx, movestate.Opened, i.move())
+	return p.missing(func(f *file) bool { return !f.waived }), i.Target.Write(ctx, movestate.Opened, i.move())
 }
 
 func (i *Import) claimTarget(ctx context.Context) error {

@@ -26,7 +26,8 @@ type File struct {
 	Name     string // below the namespace's folder
 	Size     int64
 	Modified time.Time
-	Needed   bool // a table is damaged without it
+	Needed   bool // a table's present rows depend on it
+	History  bool // only its earlier snapshots, tags or branches do
 	Missing  bool // a table refers to it, but the store lacks it
 	Constant bool // it holds records, and has the same bytes in every store that the tier moves to
 }
@@ -50,7 +51,7 @@ func (i *Inventory) List(ctx context.Context) (files []File, _ error) {
 		extension := path.Ext(name)
 		files = append(files, File{
 			Name: name, Size: f.listed.Size, Modified: f.listed.Modified, Missing: f.missing,
-			Needed:   f.isOfTable() && f.role != tables.RoleStatistics,
+			Needed: f.current, History: !f.current && f.isOfTable() && f.role != tables.RoleStatistics,
 			Constant: f.role == tables.RoleData && (extension == ".parquet" || extension == ".l0"),
 		})
 	}
@@ -65,14 +66,13 @@ func (i *Inventory) ListSince(ctx context.Context, since map[string]int64) ([]Fi
 	pl.addMore = func(ctx context.Context, p *plan, t *table, found *remote.Found) error {
 		folder := path.Base(found.Location)
 		return eachVersion(ctx, found, since[folder], func(s *tables.State) error {
-			roots := s.Roots()
-			roots[s.MetadataLocation()] = tables.RoleData
-			name, _ := t.nameOf(s.MetadataLocation()) // addRoots reports an error.
+			name, _ := t.nameOf(s.MetadataLocation()) // It lies in the table's folder.
 
 			pl.mu.Lock()
 			defer pl.mu.Unlock()
 			versions[folder] = append([]Version{{s.Version(), name, s.Ends, s.TopicVersion()}}, versions[folder]...)
-			return p.addRoots(t, roots)
+			p.add(file{name: name, role: tables.RoleData, table: t, current: true})
+			return p.addRoots(t, s)
 		})
 	}
 	defer func() { pl.addMore = nil }()

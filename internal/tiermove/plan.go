@@ -19,8 +19,10 @@ type file struct {
 	table   *table          // nil for backups, schemas and other objects beside the tables
 	listed  objstore.Object // in the source
 	content []byte          // only with roleChain
+	current bool            // the table's present rows depend on it
 
 	missing bool  // the source has lost it
+	waived  bool  // it is missing, and the target does without it
 	copied  bool  // the target has it
 	size    int64 // in the target
 }
@@ -55,19 +57,22 @@ type plan struct {
 
 // add adds a file. An engine can register any file of its table as statistics, so the higher role wins.
 func (p *plan) add(f file) {
-	if known := p.files[f.name]; known == nil || known.role < f.role {
+	known := p.files[f.name]
+	if known == nil || known.role < f.role {
 		p.files[f.name] = new(f)
+	} else if f.current {
+		known.current = true
 	}
 }
 
-// addRoots adds files of a table, given by their locations.
-func (p *plan) addRoots(t *table, roots map[string]tables.Role) error {
-	for location, role := range roots {
+// addRoots adds the files that a version of a table names.
+func (p *plan) addRoots(t *table, s *tables.State) error {
+	for location, role := range s.Roots() {
 		name, err := t.nameOf(location)
 		if err != nil {
 			return err
 		}
-		p.add(file{name: name, role: role, table: t})
+		p.add(file{name: name, role: role, table: t, current: s.IsCurrentRoot(location)})
 	}
 	return nil
 }

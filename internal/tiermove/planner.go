@@ -102,7 +102,7 @@ func (pl *planner) addVersion(p *plan, t *table, state *tables.State, withMetada
 	pl.mu.Lock()
 	defer pl.mu.Unlock()
 	p.tables++
-	if err := p.addRoots(t, state.Roots()); err != nil {
+	if err := p.addRoots(t, state); err != nil {
 		return err
 	}
 
@@ -135,7 +135,7 @@ func (pl *planner) expand(ctx context.Context, p *plan, f *file) (err error) {
 	defer pl.mu.Unlock()
 	pl.references[f.name] = references
 	for _, r := range references {
-		p.add(file{name: r.Value().name, role: r.Value().role, table: f.table})
+		p.add(file{name: r.Value().name, role: r.Value().role, table: f.table, current: f.current})
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"io/fs"
 	"net/http"
 	"os"
 	"os/exec"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/objstore"
@@ -46,7 +48,7 @@ func TestABackupCanBeKilledAtEveryRequest(t *testing.T) {
 	s.awaitCopy("tiered")
 
 	n := 1
-	for ; target.killAt(t, s.command("backup", "create", location), n); n++ {
+	for ; target.killAt(t, s.command("backup", "create", location, "--take-over"), n); n++ {
 		s.run("backup", "verify", location)
 		if n != 5 { // One run waits for the lease of its predecessor.
 			s.redis("DEL", "korvet:backups")
@@ -182,7 +184,51 @@ func TestADamagedInstallationDoesNotReplaceItsBackup(t *testing.T) {
 	must(t, os.RemoveAll(tables[0]))
 	s.expectFailure("the table of tiered lacks the offsets 0 to", "backup", "create", target)
 	must(t, os.RemoveAll(filepath.Dir(tables[0])))
-	s.expectFailure("not mounted", "backup", "create", target)
+	s.expectFailure("mount or restore it", "backup", "create", target)
 
 	traffic.expectAt(newSite(t).restore(target).start(), 10, 10)
+}
+
+// filesOf returns the files of a site whose names match a pattern, oldest first.
+func (s *site) filesOf(pattern string) (paths []string) {
+	times := map[string]time.Time{}
+	must(s, filepath.Walk(s.dir, func(path string, info fs.FileInfo, err error) error {
+		if matches, _ := filepath.Match(pattern, filepath.Base(path)); matches && err == nil {
+			paths = append(paths, path)
+			times[path] = info.ModTime()
+		}
+		return nil
+	}))
+	slices.SortFunc(paths, func(a, b string) int { return times[a].Compare(times[b]) })
+	return paths
+}
+
+func TestDamageThatTheBrokerHasNotNoticedStopsABackup(t *testing.T) {
+	s := newSite(t, "--korvet.storage.worker.tick-interval=300ms", "--korvet.storage.remote.iceberg.merge.enabled=false").start()
+	traffic := s.newTraffic("tiered", "shared")
+	for range 2 {
+		traffic.send(1)
+		s.awaitCopy("tiered")
+	}
+	s.broker.Pause()
+	defer s.broker.Resume()
+
+	for pattern, message := range map[string]string{
+		"*.l0": "lacks records of shared", "*.parquet": "lacks records of tiered", "*.base.rdb": "send BGREWRITEAOF",
+	} {
+		path := s.filesOf(pattern)[0]
+		whole, err := os.ReadFile(path)
+		must(t, err)
+		must(t, os.Truncate(path, 20))
+		s.expectFailure(message, "backup", "create", t.TempDir())
+		must(t, os.WriteFile(path, whole, 0o600))
+	}
+
+	// The loss of an earlier snapshot costs no record.
+	must(t, os.Remove(s.filesOf("snap-*")[0]))
+	target := t.TempDir()
+	if out, err := s.command("backup", "create", target).CombinedOutput(); err != nil || !strings.Contains(string(out), "stays unreadable") {
+		t.Fatalf("%v: %s", err, out)
+	}
+	traffic.expectAt(newSite(t).restore(target).start(), 2, 2)
 }

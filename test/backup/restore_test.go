@@ -75,7 +75,7 @@ func TestEverythingBesideTheRecordsIsRestoredWithDefaultSettings(t *testing.T) {
 	must(t, createUser.Run())
 	early := original.register("Early")
 	target := t.TempDir()
-	original.backUp(target)
+	siteAt(t, original.dir).backUp(target) // The command lacks the broker's flag.
 	late := original.register("Late")
 
 	restored := newSite(t)
@@ -193,4 +193,32 @@ func TestARenamedOrCopiedDataDirectoryNeedsNoLink(t *testing.T) {
 	must(t, os.Rename(copied.dir, first.dir))
 	traffic.expectAt(first.start(), 21, 21)
 	first.awaitCopy("tiered", "compacted")
+}
+
+// The packages keep the tables beside the data directory.
+func TestACopyOfAPackagesDirectoriesIsAnInstallationOfItsOwn(t *testing.T) {
+	packageAt := func(root string) *site {
+		return siteAt(t, root+"/data", append(quick, "--korvet.storage.remote.path=file://"+root+"/tables")...)
+	}
+	first, second, target := t.TempDir(), t.TempDir(), t.TempDir()
+	original := packageAt(first).start()
+	traffic := original.newTraffic("tiered", "compacted")
+	traffic.send(10)
+	original.awaitCopy("tiered", "compacted")
+	original.backUp(target)
+	original.broker.Stop()
+
+	must(t, os.WriteFile(first+"/tables/korvet/notes.txt", nil, 0o600))
+	must(t, os.CopyFS(second, os.DirFS(first)))
+	original.start().backUp(target)
+	original.broker.Stop()
+	must(t, os.RemoveAll(first))
+
+	copied := packageAt(second).start()
+	traffic.expectAt(copied, 10, 10)
+	must(t, os.Remove(second+"/tables/korvet/notes.txt"))
+	copied.expectFailure("is a copy or has gone back in time", "backup", "create", target)
+
+	must(t, os.Symlink(second+"/tables", target+"/link"))
+	copied.expectFailure("inside the remote tier", "backup", "create", target+"/link/backups")
 }

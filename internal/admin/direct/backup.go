@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/backend"
@@ -13,7 +12,6 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/redis/resp"
@@ -28,9 +26,9 @@ const (
 	otherWays = "see 'Installations that need another way' in docs/guides/backup.md"
 )
 
-// CreateBackup copies the running installation of the settings. given are the settings to note in the backup.
+// CreateBackup copies the running installation of the settings.
 func CreateBackup(
-	ctx context.Context, c *config.Config, given map[string]string, to *config.Remote, o backup.CreateOptions,
+	ctx context.Context, c *config.Config, values []config.Value, to *config.Remote, o backup.CreateOptions,
 ) (*backup.Created, error) {
 	if err := checkBackupSource(c); err != nil {
 		return nil, err
@@ -44,7 +42,7 @@ func CreateBackup(
 	}
 	defer s.Close()
 
-	creation := &backup.Creation{Redis: s.backupRedis(), Snapshot: s.snapshot, CreateOptions: o}
+	creation := &backup.Creation{Redis: s.backupRedis(), Snapshot: s.snapshot, CheckTables: s.checkTables, CreateOptions: o}
 	if s.Store != nil {
 		creation.Store = s.Place()
 	}
@@ -52,7 +50,7 @@ func CreateBackup(
 	if err != nil {
 		return nil, err
 	}
-	creation.Origin.Settings = given
+	creation.Origin.Settings = datadir.BrokerSettings(dataDirOf(c), values)
 
 	creation.Repository, err = repository.Create(ctx, to.Path, backend.StoreOptions(&to.S3))
 	if err != nil {
@@ -92,7 +90,7 @@ func checkBackupSource(c *config.Config) error {
 	_, childRuns := datadir.RunningChild(*c)
 	switch {
 	case backend.AwaitsChild(c.Redis):
-		return errors.New("the broker is not running, or its data directory belongs to another user: run this as its user " +
+		return errors.New("the broker or its Redis is not running, or its data directory belongs to another user: run this as its user " +
 			"while it runs; if it is stopped, you can copy its data directory and its store with any tool")
 	case c.Redis.Peers.Enabled() && !(childRuns && datadir.IsMember(c)):
 		return errors.New("a replicated cluster is backed up on any running member, as the broker's user")
@@ -122,7 +120,10 @@ func (s *Storage) origin(ctx context.Context) (o repository.Origin, _ error) {
 	}
 
 	o.Folder = s.Place().Folder
-	if err := s.checkStore(ctx); err != nil {
+	if err := s.Follower().Check(ctx); err != nil {
+		return o, err
+	}
+	if err := s.checkLabel(ctx); err != nil {
 		return o, err
 	}
 	arrival, err := s.Place().Arrival(ctx)
@@ -132,20 +133,20 @@ func (s *Storage) origin(ctx context.Context) (o repository.Origin, _ error) {
 	return o, err
 }
 
-// checkStore fails if the tier has left the store, or if an empty store stands in its place.
-func (s *Storage) checkStore(ctx context.Context) error {
-	if err := s.Follower().Check(ctx); err != nil {
-		return err
-	}
-	label, err := recoveryfile.Redis{Client: s.Redis, Namespace: s.cfg.Namespace}.LabelLocation(ctx)
-	if !strings.HasPrefix(label, s.Place().Folder) {
-		return err
+// checkTables implements backup.Creation.CheckTables.
+func (s *Storage) checkTables(ctx context.Context) error {
+	if s.Store == nil {
+		return nil
 	}
 
-	if _, err := s.Store.Read(ctx, label); err != nil {
-		return fmt.Errorf("the store is down or not mounted: %w", err)
+	reports, err := s.TableRepair("").Check(ctx)
+	switch {
+	case len(reports) == 0:
+		return err
+	case reports[0].Damaged():
+		return fmt.Errorf("the store lacks records of %s: run 'korvet tables repair --dry-run'", reports[0].Topic)
 	}
-	return nil
+	return fmt.Errorf("check the table of %s: %s", reports[0].Topic, reports[0].Error)
 }
 
 // snapshot implements backup.Creation.Snapshot.

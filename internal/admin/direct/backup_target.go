@@ -1,7 +1,9 @@
 package direct
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,19 +20,39 @@ import (
 // checkBackupTarget refuses a target in the remote tier. Backups there would be lost with it, and open to SQL engines.
 func checkBackupTarget(c *config.Config, to *config.Remote, warn func(string)) error {
 	tier := &c.Storage.Remote
-	target := objstore.Plain(repository.At(to.Path).Folder)
+	target := resolved(repository.At(to.Path).Folder)
 	targetDir, isDirectory := objstore.Directory(target)
 	sameServer := tier.Path != "" && (isDirectory || tier.S3.Endpoint == to.S3.Endpoint)
 
 	switch {
-	case sameServer && strings.HasPrefix(target, objstore.Plain(strings.TrimRight(tier.Path, "/")+"/")):
+	case sameServer && strings.HasPrefix(target, resolved(tier.Path)+"/"):
 		return fmt.Errorf("the target lies inside the remote tier, %s: choose another one", tier.Path)
 	case sameServer && !isDirectory && bucketOf(tier.Path) == bucketOf(to.Path):
 		warn("the target is in the tables' bucket, so SQL engines may be able to read all records and password verifiers")
 	case isDirectory && strings.HasPrefix(targetDir, dataDirOf(c)+"/") && dataDirOf(c) != "":
 		warn("the target lies inside the data directory, and would be lost with it")
 	}
+
+	if err := datadir.CheckUser(targetDir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	return nil
+}
+
+// resolved returns a location without a trailing slash, and without the symbolic links in the part that exists.
+func resolved(location string) string {
+	dir, isDirectory := objstore.Directory(location)
+	if !isDirectory {
+		return strings.TrimRight(objstore.Plain(location), "/")
+	}
+
+	for rest := ""; ; dir = filepath.Dir(dir) {
+		existing, err := filepath.EvalSymlinks(dir)
+		if err == nil {
+			return objstore.FileLocation(filepath.Join(existing, rest))
+		}
+		rest = filepath.Join(filepath.Base(dir), rest)
+	}
 }
 
 func bucketOf(location string) string {

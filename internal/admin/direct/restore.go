@@ -60,6 +60,7 @@ func Restore(ctx context.Context, c config.Config, steps *backup.Restoration, ou
 		return nil, err
 	}
 
+	datadir.RecordStore(r.dir.Dir, r.cfg)
 	restored := &Restored{r.Manifest.Summary(), r.dir.Dir, c.Storage.Remote.Path, append([]string{}, skipped...)}
 	return restored, r.dir.Finish()
 }

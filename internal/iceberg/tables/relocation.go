@@ -76,6 +76,12 @@ func (s *State) Roots() map[string]Role {
 	return roots
 }
 
+// IsCurrentRoot reports whether a state's rows depend on one of its Roots. The others serve only time travel and engines.
+func (s *State) IsCurrentRoot(location string) bool {
+	current := s.version.Metadata.CurrentSnapshot()
+	return location == s.Property(hiddenProperty) || (current != nil && location == current.ManifestList)
+}
+
 // List translates a file that lists others: one with RoleManifest or above.
 func (r *Relocation) List(role Role, data []byte, resolve Resolver) ([]byte, error) {
 	as := func(role Role) relocate.Sizer {

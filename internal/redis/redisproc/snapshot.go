@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/rdb"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -167,13 +168,34 @@ func (s *Snapshot) cutAtCommands(status aofStatus) error {
 			return err
 		}
 		if intact < part.Size {
-			return fmt.Errorf("%s is damaged after byte %d: send BGREWRITEAOF to this Redis before it stops", f.Name(), intact)
+			return damagedPart(f)
 		}
 
 		part.Size = intact
 		part.Content = io.NewSectionReader(f, 0, intact)
+		if path.Ext(part.Name) == ".rdb" {
+			checker := rdb.NewChecker()
+			part.Content = io.MultiReader(io.TeeReader(part.Content, checker), checkedEnd{f, checker})
+		}
 	}
 	return nil
+}
+
+// checkedEnd follows the content of an RDB file. A running server never reads that file, so it would not notice damage.
+type checkedEnd struct {
+	file    *os.File
+	checker *rdb.Checker
+}
+
+func (e checkedEnd) Read([]byte) (int, error) {
+	if !e.checker.Intact() {
+		return 0, damagedPart(e.file)
+	}
+	return 0, io.EOF
+}
+
+func damagedPart(f *os.File) error {
+	return fmt.Errorf("%s is damaged: send BGREWRITEAOF to this Redis before it stops, and check the disk", f.Name())
 }
 
 // MoveData moves the append-only file between two directories of one disk, in which no servers run. It replaces any

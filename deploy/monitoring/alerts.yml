@@ -91,8 +91,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The backup of topics, settings and offsets fails or has stopped."
-          description: Changes since the last backup would be lost with Redis. Run korvet doctor, and give all workers the same store and backup settings.
+          summary: "The recovery file of topics, settings and offsets is not being written."
+          description: Changes since the last recovery file would be lost with Redis. Run korvet doctor, and give all workers the same store and korvet.storage.remote.backup.* settings.
       # The threshold is three times the default korvet.storage.worker.tick-interval.
       - alert: KorvetRecordsNotCopied
         expr: max by (topic) (korvet_storage_uncopied_overdue_seconds) > 180

@@ -97,7 +97,7 @@ tests:
           - {labels: '{alertname="KorvetRedisNearlyFull"}', value: 1}
           - {labels: '{alertname="KorvetRedisFillsMachine"}', value: 1}
           - {labels: '{alertname="KorvetDiskNearlyFull"}', value: 1}
-  - name: an overdue topic moves to another worker, and the backup stops without an error
+  - name: an overdue topic moves to another worker, and writes of the recovery file stop without an error
     interval: 1m
     input_series:
       - {series: 'korvet_storage_uncopied_overdue_seconds{instance="a",topic="t"}', values: 0x9 60+60x5 stale}

@@ -64,6 +64,6 @@ func (w *workerRole) writeLastBackup(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastBackupTimeout)
 	defer cancel()
 	if err := w.backup.Flush(ctx); err != nil {
-		p.log.Warn("stopping: the latest changes were not backed up", "error", err)
+		p.log.Warn("stopping: the latest changes are not in the recovery file", "error", err)
 	}
 }

@@ -17,7 +17,8 @@ func TestEveryPathFlagExpandsTheHomeDirectory(t *testing.T) {
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			lastWord := f.Name[strings.LastIndex(f.Name, "-")+1:]
 			isPath := lastWord == "file" || lastWord == "dir" || lastWord == "config"
-			if !isPath || f.Value.Type() != "string" {
+			isURL := f.Name == "recovery-file" // It names an object in the store.
+			if !isPath || isURL || f.Value.Type() != "string" {
 				return
 			}
 			if err := f.Value.Set("~/x"); err != nil || f.Value.String() != "/home/ann/x" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
@@ -23,11 +24,11 @@ func newRecover(e *env) *cobra.Command {
 	var f recoverFlags
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Rebuild the cluster from its tables and backup after Redis was lost",
+		Short: "Rebuild the cluster from its tables and recovery file after Redis was lost",
 		Long: `Restore topics, offset ranges, consumer groups, dynamic settings, ACLs and quotas from the Iceberg tables and the
-backup into an empty Redis. The records stay in the tables. Brokers and workers that noticed the loss may keep running,
-and resume afterwards; stop all others first. The command can be interrupted and run again. If Redis has conflicting
-data, it changes nothing and exits with 1.
+recovery file into an empty Redis. The records stay in the tables. Brokers and workers that noticed the loss may keep
+running, and resume afterwards; stop all others first. The command can be interrupted and run again. If Redis has
+conflicting data, it changes nothing and exits with 1.
 
 Records that were not copied to a table cannot be restored. See docs/guides/recovering.md.` + settingsHelp,
 		Example: `  korvet recover --config korvet.yml --dry-run
@@ -39,10 +40,20 @@ Records that were not copied to a table cannot be restored. See docs/guides/reco
 	flags := cmd.Flags()
 	f.define(flags)
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be done")
-	flags.StringVar(&f.backup, "backup", "", "`location` of the backup to use, also if Redis is not empty (default: the newest)")
+	flags.StringVar(&f.backup, "recovery-file", "",
+		"`URL` of the recovery file to use, also if Redis is not empty (default: the newest)")
+	flags.SetNormalizeFunc(recoverFlagName)
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 10*time.Minute, "time limit of the command")
 	return cmd
+}
+
+// recoverFlagName makes --backup, the name in releases up to 0.6.0, an alias of --recovery-file.
+func recoverFlagName(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	if name == "backup" {
+		return "recovery-file"
+	}
+	return pflag.NormalizedName(name)
 }
 
 func (f *recoverFlags) run(ctx context.Context, e *env) error {

@@ -24,10 +24,10 @@ type recovered struct {
 
 func (r *recovered) print(out io.Writer) error {
 	if b := r.Backup; b != nil {
-		fmt.Fprintf(out, "backup: %s, %v old; its offsets were read at %s\n",
+		fmt.Fprintf(out, "recovery file: %s, %v old; its offsets were read at %s\n",
 			b.Location, time.Duration(b.AgeSeconds)*time.Second, b.OffsetsTime.Format(time.RFC3339))
 		if b.Outdated {
-			fmt.Fprintln(out, "the backup is outdated: check the settings, ACLs and quotas")
+			fmt.Fprintln(out, "the recovery file is outdated: check the settings, ACLs and quotas")
 		}
 	}
 	topics, partitions, err := r.printTopics(out)
@@ -88,7 +88,7 @@ func (r *recovered) printState(out io.Writer) {
 		recoveryfile.Schemas: "schemas",
 	}
 	for _, h := range r.Hashes {
-		fmt.Fprintf(out, "%s: %d in the backup, %s\n", names[h.Name], h.Entries, h.Action)
+		fmt.Fprintf(out, "%s: %d in the recovery file, %s\n", names[h.Name], h.Entries, h.Action)
 	}
 	for _, g := range r.Groups {
 		moved := 0

@@ -177,6 +177,12 @@ func TestEverythingThatWasTieredComesBackAfterRedisWasLost(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &plan); code != 0 || err != nil || plan.Done || len(plan.Topics) != 1 || plan.Topics[0].Logs[0].End != 700 {
 		t.Fatalf("exit %d, %v: %s%s", code, err, out, stderr)
 	}
+	for _, flag := range []string{"--recovery-file", "--backup"} {
+		code, _, stderr := w.korvet("recover", "--dry-run", flag, "missing")
+		if code != exitError || !strings.Contains(stderr, "read recovery file missing") {
+			t.Errorf("%s: exit %d, said %s", flag, code, stderr)
+		}
+	}
 	size := w.redis.Do("DBSIZE")
 	if n, _ := size.AsInt64(); n != 0 {
 		t.Errorf("a dry run left %d keys", n)

@@ -25,8 +25,9 @@ func newTablesMove(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "move --to LOCATION | --to-config FILE",
 		Short: "Move the whole remote tier to another directory or bucket",
-		Long: `Copy all tables with their snapshots and tags, the backups, the schemas and the L0 objects to an empty target,
-while the cluster runs. Every file is read back. The command can be interrupted, and a later run copies what has changed.
+		Long: `Copy all tables with their snapshots and tags, the recovery files, the schemas and the L0 objects to an empty
+target, while the cluster runs. Every file is read back. The command can be interrupted, and a later run copies what has
+changed.
 
 With --finish it then waits until you have stopped all brokers and workers, copies the last changes, and makes the target
 the cluster's store. Start them with the new korvet.storage.remote.path. The old store is never deleted.

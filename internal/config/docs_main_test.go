@@ -26,9 +26,10 @@ var mainSettings = []struct {
 		{"peer-secret-file", "A file with the secret that those machines share"},
 		{"redis.data-dir", "The directory for the data of a Redis that korvet runs"},
 		{"redis.uri", "The address of [your own Redis](../guides/durability.md), in place of the three settings above"},
-		{"storage.remote.path", "The bucket or directory for tables and backups, such as `s3://bucket/korvet`"},
+		{"storage.remote.path", "The bucket or directory for tables and recovery files, such as `s3://bucket/korvet`"},
 		{"storage.remote.s3.endpoint", "The URL of an S3 server other than Amazon's"},
-		{"storage.remote.backup.encryption-key", "32 or more random characters, without which the backup has no users"},
+		{"storage.remote.backup.encryption-key", "32 or more random characters, without which the recovery file has no " +
+			"users. It does not encrypt backups."},
 	}},
 	{"Capacity", []mainSetting{
 		{"memory-budget", "The memory that the broker may use, not counting Redis"},

@@ -16,16 +16,16 @@ func backupSettings() []setting {
 	const group = "korvet.storage.remote.backup."
 	return []setting{
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
-			doc: "[Backs up](../guides/recovering.md#the-backup) topics, settings, ACLs, " +
-				"quotas and committed offsets to " +
-				"the object store. If false, existing backups are ignored too."},
+			doc: "Writes topics, settings, ACLs, quotas and committed offsets to the " +
+				"[recovery file](../guides/recovering.md#the-recovery-file) in the object store. " +
+				"If false, existing recovery files are ignored too."},
 		{name: group + "interval", def: "30s", field: func(c *Config) any { return &of(c).Interval },
 			check: between(100, 300_000),
-			doc:   "How often changed offsets are backed up. Other changes are backed up within seconds."},
+			doc:   "How often changed offsets are written to the recovery file. Other changes are written within seconds."},
 		{name: group + "encryption-key", field: func(c *Config) any { return &of(c).Key }, secret: true,
 			check: backupKey,
-			doc: "Random text of at least 32 characters that encrypts the users in the backup. Without it, users are " +
-				"not backed up."},
+			doc: "Random text of at least 32 characters that encrypts the users in the recovery file. Without it, " +
+				"that file has no users. It does not encrypt [backups](../guides/backup.md#keeping-it-private)."},
 	}
 }
 

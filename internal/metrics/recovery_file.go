@@ -16,14 +16,14 @@ type backup struct {
 func newBackup(m *Metrics) backup {
 	gauge := func(name, help string) prometheus.Gauge { return m.gauge(name, help).WithLabelValues() }
 	return backup{
-		writes: m.counter("korvet_backup_writes_total", "Backups that this process has written.").WithLabelValues(),
-		bytes:  gauge("korvet_backup_size_bytes", "Size of the last backup that this process wrote."),
+		writes: m.counter("korvet_backup_writes_total", "Recovery files that this process has written.").WithLabelValues(),
+		bytes:  gauge("korvet_backup_size_bytes", "Size of the last recovery file that this process wrote."),
 		last: gauge("korvet_backup_last_write_timestamp_seconds",
-			"When this process last wrote a backup. An idle cluster writes none."),
-		failing: gauge("korvet_backup_failing", "1 while this process should write the backup and cannot."),
+			"When this process last wrote a recovery file. An idle cluster writes none."),
+		failing: gauge("korvet_backup_failing", "1 while this process should write the recovery file and cannot."),
 		success: m.gauge("korvet_backup_last_success_timestamp_seconds",
-			"When this process last wrote the backup or found it up to date, or 0. Every storage worker with backups "+
-				"enabled reports it, but only one writes, so aggregate it with max."),
+			"When this process last wrote the recovery file or found it up to date, or 0. Every storage worker that has "+
+				"the file enabled reports it, but only one writes, so aggregate it with max."),
 	}
 }
 

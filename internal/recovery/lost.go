@@ -59,9 +59,9 @@ func BackupEvidence(ctx context.Context, s Source, clusterID string) (string, er
 	case err != nil:
 		return "", err
 	case found.State != nil && (!found.Empty() || len(found.SealedUsers) > 0):
-		return fmt.Sprintf("a backup of cluster %s", found.ClusterID), nil
+		return fmt.Sprintf("a recovery file of cluster %s", found.ClusterID), nil
 	case len(found.Corrupt) > 0:
-		return "a corrupt backup", nil
+		return "a corrupt recovery file", nil
 	}
 	return "", nil
 }

@@ -47,15 +47,15 @@ func (p *Plan) readBackup(ctx context.Context, s Source) (err error) {
 		return err
 	}
 	for _, location := range found.Corrupt {
-		p.notRestored("the backup %s, which is corrupt", location)
+		p.notRestored("the recovery file %s, which is corrupt", location)
 	}
 	if found.State == nil {
 		p.notRestored("untiered topics, consumer groups, dynamic settings, ACLs, quotas and users that Redis lacks: " +
-			"there is no backup")
+			"there is no recovery file")
 		return nil
 	}
 	if p.Cluster != "" && p.Cluster != found.ClusterID {
-		return fmt.Errorf("%s is a backup of cluster %s, but Redis belongs to %s",
+		return fmt.Errorf("%s is a recovery file of cluster %s, but Redis belongs to %s",
 			found.Location, found.ClusterID, p.Cluster)
 	}
 	p.state, p.Cluster = found.State, found.ClusterID
@@ -90,20 +90,20 @@ func (p *Plan) planHashes(ctx context.Context, s Source, redis recoveryfile.Redi
 		if slices.Contains([]string{recoveryfile.Configs, recoveryfile.ACLs, recoveryfile.Quotas}, name) {
 			hashes[name] = fields
 		} else if name != recoveryfile.Schemas { // see planSchemas
-			p.notRestored("the backup's %s, which only a newer version of korvet can restore", name)
+			p.notRestored("the recovery file's %s, which only a newer version of korvet can restore", name)
 		}
 	}
 	const setting = "korvet.storage.remote.backup.encryption-key"
 	switch users, err := p.state.OpenUsers(s.Key); {
 	case errors.Is(err, recoveryfile.ErrWrongKey):
-		p.notRestored("users: %s is missing or wrong. Correct it, and repeat with --backup %s",
+		p.notRestored("users: %s is missing or wrong. Correct it, and repeat with --recovery-file %s",
 			setting, p.Backup.Location)
 	case err != nil:
 		return err
 	case len(users) > 0:
 		hashes[recoveryfile.Users] = users
 	case p.state.HasUsers:
-		p.notRestored("users that Redis lacks: they are backed up only with %s. Add them with korvet users create",
+		p.notRestored("users that Redis lacks: the recovery file has them only with %s. Add them with korvet users create",
 			setting)
 	}
 	for _, name := range slices.Sorted(maps.Keys(hashes)) {

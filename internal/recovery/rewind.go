@@ -267,7 +267,7 @@ func (a *attempt) readBackup(ctx context.Context) error {
 	if err == nil {
 		a.savedAt = location
 	}
-	a.Log.Warn("Redis is older than the newest backup: restoring what it has forgotten", "backup", a.savedAt)
+	a.Log.Warn("Redis is older than the newest recovery file: restoring what it has forgotten", "backup", a.savedAt)
 	return nil
 }
 

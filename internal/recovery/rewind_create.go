@@ -153,7 +153,7 @@ func (a *attempt) protectRecords(t *Topic) {
 	}
 	t.version++
 	fix := "check the cluster's defaults, and run '" + t.ResumeCommand() + "'"
-	a.note(fix, "topic %s was restored without a backup, so its retention is suspended", t.Name)
+	a.note(fix, "topic %s was restored without a recovery file, so its retention is suspended", t.Name)
 }
 
 // RemoveDeletedLogs deletes the logs of deleted topics whose keys a later topic needs. They return when the Redis for

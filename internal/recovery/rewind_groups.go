@@ -54,7 +54,7 @@ func (a *attempt) restoreGroup(
 	planned := planGroup(name, nil, saved.Offsets, topics).Offsets
 	lost, doubtful := a.forgotten(planned, committed, writers.ForkFrom(saved.Writers))
 	if doubtful > 0 {
-		a.note("check them with 'korvet groups describe'", "%d commits of group %q were kept although the backup has "+
+		a.note("check them with 'korvet groups describe'", "%d commits of group %q were kept although the recovery file has "+
 			"others with a later time, because they may have been made since", doubtful, name)
 	}
 	if len(lost) == 0 {

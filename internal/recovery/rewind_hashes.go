@@ -73,10 +73,10 @@ func (a *attempt) restoreHash(ctx context.Context, name string) error {
 		if err := redis.ReplaceHash(ctx, name, have, revision, saved, savedRevision); err != nil {
 			return err
 		}
-		a.Log.Warn("restored from the backup what Redis had forgotten", "hash", name)
+		a.Log.Warn("restored from the recovery file what Redis had forgotten", "hash", name)
 	case a.behindBackup() && !slices.Equal(have, saved):
-		a.note("check them; to add the backup's entries, stop the brokers and run 'korvet recover --backup "+
-			a.savedAt+"'", "the %s were kept although they differ from the backup, which may be older", name)
+		a.note("check them; to add the recovery file's entries, stop the brokers and run 'korvet recover --recovery-file "+
+			a.savedAt+"'", "the %s were kept although they differ from the recovery file, which may be older", name)
 	}
 	return nil
 }

@@ -33,7 +33,8 @@ func TestPagesNamedInCodeExist(t *testing.T) {
 	})
 }
 
-// checkLink requires target to exist and, unless anchor is empty, to have a heading with that GitHub anchor.
+// checkLink requires target to exist and, unless anchor is empty, to have a heading with that GitHub anchor. An
+// HTML anchor counts too: it keeps links to a renamed heading working.
 func checkLink(t *testing.T, from, target, anchor string) {
 	t.Helper()
 	if _, err := os.Stat(path.Join(root, target)); err != nil {
@@ -47,6 +48,10 @@ func checkLink(t *testing.T, from, target, anchor string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if strings.Contains(string(content), `<a id="`+anchor+`">`) {
+		return
+	}
+
 	punctuation := regexp.MustCompile(`[^\w -]`)
 	for _, heading := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(string(content), -1) {
 		words := punctuation.ReplaceAllString(strings.ToLower(heading[1]), "")

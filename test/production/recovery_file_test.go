@@ -55,8 +55,8 @@ func TestDoctorReportsTheBackup(t *testing.T) {
 			return strings.Contains(out, want)
 		})
 	}
-	expect("the last change was backed up")
+	expect("the recovery file was last written")
 	harness.CreateUser(t, p.Redis, "admin", "secret")
-	expect("users are not backed up")
-	expect("the backup is off", "--korvet.storage.remote.backup.enabled=false")
+	expect("users are not in the recovery file")
+	expect("the recovery file is off", "--korvet.storage.remote.backup.enabled=false")
 }

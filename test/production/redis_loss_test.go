@@ -271,7 +271,7 @@ func TestABrokerWaitsForTheStoreAndThenStartsEmptyOnPurpose(t *testing.T) {
 	p.LoseRedis()
 	awaitNotReady(t, p.Brokers[0], "the object store cannot be checked")
 	must(os.Rename(path+".away", path))
-	awaitNotReady(t, p.Brokers[0], "holds a backup")
+	awaitNotReady(t, p.Brokers[0], "holds a recovery file")
 	if out, code := runCommand(t, p.Settings, "server", "--korvet.broker.port=0", "--korvet.http.port=0",
 		"--korvet.broker.host=127.0.0.1", "--korvet.http.host=127.0.0.1"); code == 0 || !strings.Contains(out, recoverCure) {
 		t.Errorf("a new broker exits with %d:\n%s", code, out)

@@ -134,7 +134,7 @@ func (d diagnosis) rewound(ctx context.Context, s *direct.Storage, found *metada
 		return findings
 	}
 	if progress, err := redis.Progress(ctx); err == nil && progress.Number < newest.Number {
-		findings = append(findings, check.Fail("Redis is older than the backup "+newest.Location,
+		findings = append(findings, check.Fail("Redis is older than the recovery file "+newest.Location,
 			"start a broker of this version, which restores what Redis has forgotten, or read its log if one runs"))
 	}
 	return findings
@@ -146,12 +146,12 @@ func (d diagnosis) backupState(ctx context.Context, s *direct.Storage, found *me
 	archive := s.RecoverySource().Archive()
 	check := Check{Area: "backup", Subject: archive.Location()}
 	if !d.Storage.Remote.Backup.Enabled {
-		return check.Warn("the backup is off: untiered topics, groups, settings and ACLs would be lost with Redis",
+		return check.Warn("the recovery file is off: untiered topics, groups, settings and ACLs would be lost with Redis",
 			"set korvet.storage.remote.backup.enabled=true")
 	}
 	progress, err := recoveryfile.Redis{Client: s.Redis, Namespace: d.Namespace}.Progress(ctx)
 	if progress.Failure != "" {
-		return check.Fail("the backup is failing: "+progress.Failure,
+		return check.Fail("the recovery file cannot be written: "+progress.Failure,
 			"let the storage workers list, read, write and delete objects in this folder")
 	}
 	var newest recoveryfile.Found
@@ -160,17 +160,17 @@ func (d diagnosis) backupState(ctx context.Context, s *direct.Storage, found *me
 	}
 	switch missing := missingTopic(found, newest.State); {
 	case err != nil:
-		return check.Warn("cannot read the backup: "+err.Error(), storeFirst)
+		return check.Warn("cannot read the recovery file: "+err.Error(), storeFirst)
 	case len(newest.Corrupt) > 0:
-		return check.Warn(newest.Corrupt[0]+" is corrupt", "restart the storage workers, which then write a new backup")
+		return check.Warn(newest.Corrupt[0]+" is corrupt", "restart the storage workers, which then write a new recovery file")
 	case missing != "":
-		return check.Warn("topic "+missing+" is not backed up", "run a storage worker of this version with this store")
+		return check.Warn("topic "+missing+" is not in the recovery file", "run a storage worker of this version with this store")
 	case newest.State == nil:
-		return check.Pass("nothing has been backed up yet")
+		return check.Pass("no recovery file has been written yet")
 	case newest.HasUsers && len(newest.SealedUsers) == 0:
-		return check.Warn("users are not backed up", "set korvet.storage.remote.backup.encryption-key")
+		return check.Warn("users are not in the recovery file", "set korvet.storage.remote.backup.encryption-key")
 	}
-	return check.Pass(fmt.Sprintf("the last change was backed up %v ago", time.Since(newest.Time).Round(time.Second)))
+	return check.Pass(fmt.Sprintf("the recovery file was last written %v ago", time.Since(newest.Time).Round(time.Second)))
 }
 
 // missingTopic names a topic that should be in a backup and is not. state may be nil.

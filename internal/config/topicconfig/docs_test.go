@@ -57,7 +57,7 @@ const pinnedSection = "## Pinned settings\n\n" +
 	"`storage.compression.type`, `storage.compression.dictionary.enabled`, a `remote.storage.enable` that comes from " +
 	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms` and " +
 	"`remote.storage.iceberg.column.prefix`. They are reported " +
-	"as defaults, and stay when a change omits or deletes them. Backups, tables and " +
+	"as defaults, and stay when a change omits or deletes them. Recovery files, tables and " +
 	"[copies](../guides/migrating.md#copying-a-topic) keep their values.\n\n" +
 	"Versions before 0.6.0 did not record who chose a value. On their topics, it counts as pinned if korvet would " +
 	"choose it today, or if it is the codec `none`. To correct that, set the value, which makes it the topic's own, " +

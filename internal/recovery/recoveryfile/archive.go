@@ -75,7 +75,7 @@ func (a *Archive) list(ctx context.Context, clusterID string) (found []version, 
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list backups: %w", err)
+		return nil, fmt.Errorf("list recovery files: %w", err)
 	}
 	slices.SortFunc(found, func(a, b version) int { return cmp.Compare(b.number, a.number) })
 	return found, nil
@@ -123,7 +123,7 @@ func (a *Archive) Read(ctx context.Context, location string) (state *State, err 
 		state, err = decode(object)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read backup %s: %w", location, err)
+		return nil, fmt.Errorf("read recovery file %s: %w", location, err)
 	}
 	return state, nil
 }
@@ -139,7 +139,7 @@ func (a *Archive) write(ctx context.Context, s *State, v version) (int, error) {
 		return 0, err
 	}
 	if err := a.store.Put(ctx, a.locationOf(v), bytes.NewReader(object)); err != nil {
-		return 0, fmt.Errorf("write backup: %w", err)
+		return 0, fmt.Errorf("write recovery file: %w", err)
 	}
 	return len(object), nil
 }
@@ -161,7 +161,7 @@ func (a *Archive) prune(ctx context.Context, all []version) ([]version, error) {
 		return all, nil
 	}
 	if err := a.store.Delete(ctx, old); err != nil {
-		return all, fmt.Errorf("delete old backups: %w", err)
+		return all, fmt.Errorf("delete old recovery files: %w", err)
 	}
 	return kept, nil
 }

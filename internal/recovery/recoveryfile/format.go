@@ -24,18 +24,18 @@ const (
 
 var (
 	// ErrCorrupt is an object that is not a backup in a format that this version knows.
-	ErrCorrupt = errors.New("corrupt backup")
+	ErrCorrupt = errors.New("corrupt recovery file")
 	// ErrWrongKey means that the users were encrypted under another key.
-	ErrWrongKey = errors.New("the encryption key is not the one that the users were backed up with")
+	ErrWrongKey = errors.New("the encryption key is not the one that the recovery file was written with")
 )
 
 func encode(s *State) ([]byte, error) {
 	text, err := json.Marshal(s)
 	if err != nil {
-		return nil, fmt.Errorf("encode backup: %w", err)
+		return nil, fmt.Errorf("encode recovery file: %w", err)
 	}
 	if len(text) > maxJSON {
-		return nil, fmt.Errorf("encode backup: its %d bytes exceed the limit of %d", len(text), maxJSON)
+		return nil, fmt.Errorf("encode recovery file: its %d bytes exceed the limit of %d", len(text), maxJSON)
 	}
 	return pack(text), nil
 }

@@ -1,6 +1,6 @@
-// Package recoveryfile keeps copies of a cluster's state in the object store, so that korvet recover can restore what the
-// tables do not hold: topics, dynamic settings, ACLs, quotas, users, schemas and committed offsets.
-// See docs/adr/redis-loss.md#the-backup.
+// Package recoveryfile keeps copies of a cluster's state in the object store, so that korvet recover can restore what
+// the tables do not hold: topics, dynamic settings, ACLs, quotas, users, schemas and committed offsets. See
+// docs/adr/redis-loss.md#the-recovery-file.
 package recoveryfile
 
 import (

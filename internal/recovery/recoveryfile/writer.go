@@ -26,12 +26,12 @@ const (
 )
 
 // errNumberTaken means that Redis's last backup number is not the one that this writer knows.
-var errNumberTaken = errors.New("redis was rewound, or another worker has written a backup")
+var errNumberTaken = errors.New("redis was rewound, or another worker has written a recovery file")
 
 var errServersChanged = errors.New("redis restarted or failed over while it was read")
 
 // errRewound keeps a rewound Redis from displacing the backups that it is to be brought up to date from.
-var errRewound = errors.New("redis is older than the newest backup, which has not been restored yet")
+var errRewound = errors.New("redis is older than the newest recovery file, which has not been restored yet")
 
 // Settings configure a Writer.
 type Settings struct {
@@ -213,7 +213,7 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 	known.versions = slices.Insert(known.versions, 0, version{clusterID: w.ClusterID, number: s.Number})
 	known.versions, err = w.archive.prune(ctx, known.versions)
 	if err != nil && w.mayLog() {
-		w.log.Warn("old backups cannot be deleted", "error", err) // the next write tries again
+		w.log.Warn("old recovery files cannot be deleted", "error", err) // the next write tries again
 	}
 	return nil
 }
@@ -275,7 +275,7 @@ func (w *Writer) report(ctx context.Context, err error) {
 	defer cancel()
 	if err == nil {
 		if w.failures > 1 {
-			w.log.Info("the backup works again")
+			w.log.Info("writing the recovery file works again")
 		}
 		w.failures = 0
 		w.observer.BackupFailing(false)
@@ -293,7 +293,7 @@ func (w *Writer) report(ctx context.Context, err error) {
 	}
 	w.observer.BackupFailing(true)
 	if w.mayLog() {
-		w.log.Warn("the backup is failing: changes since the last one would be lost with Redis", "error", err)
+		w.log.Warn("the recovery file cannot be written: changes since the last one would be lost with Redis", "error", err)
 	}
 	w.failureNoted = true
 	_ = w.sources.Redis.setFailure(ctx, w.Generation, err.Error()) // for doctor, which reports an outage of Redis itself

@@ -3,8 +3,8 @@
 // After a failover or a restart, Redis may be rewound: it lacks its latest writes. A process that trusted it could
 // reuse the offsets of records that are already in a table, or delete records by an outdated retention. So whenever the
 // process meets another Redis server, the Watcher begins a round. The round holds back partition takeovers, topic
-// changes, the storage worker and the backup, while recovery.CatchUp restores what Redis has forgotten. round.go has
-// the states of a round. See docs/adr/redis-loss.md.
+// changes, the storage worker and the recovery file, while recovery.CatchUp restores what Redis has forgotten. round.go
+// has the states of a round. See docs/adr/redis-loss.md.
 //
 // The hold is limited, so that a failing store does not stop the cluster. It ends if the store is silent for
 // Dependencies.Wait, or after two failed attempts. Only the topics that are known to be outdated wait any longer, and a

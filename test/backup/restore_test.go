@@ -94,7 +94,7 @@ func TestEverythingBesideTheRecordsIsRestoredWithDefaultSettings(t *testing.T) {
 	if got := restored.run("users", "list"); !strings.Contains(got, "analyst") {
 		t.Errorf("the users are %s", got)
 	}
-	if got := restored.run("doctor", "--json"); !strings.Contains(got, "the newest backup is of") {
+	if got := restored.run("doctor", "--json", "--korvet.http.port=0"); !strings.Contains(got, "the newest backup is of") {
 		t.Errorf("doctor reports %s", got)
 	}
 
@@ -164,7 +164,7 @@ func TestTheHoldOfAKilledBackupExpires(t *testing.T) {
 	if got := s.run("tables", "erase", "tiered", "--grace", "0s", "--search", "nobody"); !strings.Contains(got, "The backups in "+target) {
 		t.Errorf("the erasure does not name the backups: %s", got)
 	}
-	if got := s.run("doctor", "--json"); !strings.Contains(got, "the command was killed") {
+	if got := s.run("doctor", "--json", "--korvet.http.port=0"); !strings.Contains(got, "the command was killed") {
 		t.Errorf("doctor reports %s", got)
 	}
 	s.backUp(target)

@@ -113,6 +113,8 @@ func (p *keyPass) findSuperseded(ctx context.Context) error {
 	rows := p.reader.mergeRows(ctx, &mergeGroup{files: p.input}, deleted)
 	defer rows.stop()
 	rows.from = p.from
+	rows.keepRepeats = true
+	last := int64(-1)
 	for {
 		row, err := rows.peek()
 		if err != nil || row == nil {
@@ -121,9 +123,16 @@ func (p *keyPass) findSuperseded(ctx context.Context) error {
 		keys := &keyindex.Set{}
 		first := row.Offset
 		for row != nil && (keys.Len() == 0 || keys.Bytes() < p.rules.KeyBytes) {
-			if err := p.put(ctx, keys, numbers[rows.head.file.Location], row); err != nil {
+			if row.Offset > last {
+				err = p.put(ctx, keys, numbers[rows.head.file.Location], row)
+			} else {
+				err = p.putRepeat(ctx, rows.head.file, row)
+			}
+			if err != nil {
 				return fmt.Errorf("offset %d: %w", row.Offset, err)
 			}
+
+			last = max(last, row.Offset)
 			rows.take()
 			row, err = rows.peek()
 			if err != nil {
@@ -152,6 +161,16 @@ func (p *keyPass) put(ctx context.Context, keys *keyindex.Set, file uint32, row 
 		return p.superseded.add(&p.input[previous.File], int64(previous.Position))
 	}
 	return nil
+}
+
+// putRepeat deletes the second row of a tombstone, which a repair can recover from two files. Other repeated rows stay
+// until a merge drops them, because a delete that follows its row to a merged file finds it by its offset.
+func (p *keyPass) putRepeat(ctx context.Context, f *File, row *datafile.Row) error {
+	deletes, err := p.rules.DeletesKey(ctx, &row.Record)
+	if err != nil || !deletes {
+		return err
+	}
+	return p.superseded.add(f, row.Position)
 }
 
 // supersedeBelow finds the rows and tombstones below an offset that have one of the keys.

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/offsetset"
 )
 
@@ -26,17 +28,21 @@ type wreck struct {
 func newWreck(t *testing.T) *wreck {
 	w := &wreck{T: t, table: newTable(t)}
 	for first := int64(0); first < 40; first += 10 {
-		a := put(t, w.table, 0, first, first+10)
-		location := fmt.Sprintf("%s/data/partition=0/%020d-copy.parquet", w.table.chain.Location, first)
-		w.must(os.MkdirAll(filepath.Dir(w.path(location)), 0o700))
-		w.must(os.Rename(w.path(a.Location), w.path(location)))
-		a.Location = location
-
+		a := w.asCopy(put(t, w.table, 0, first, first+10), first)
 		_, err := w.table.Append(t.Context(), state(t, w.table), 1, []Added{a})
 		w.must(err)
-		w.files = append(w.files, location)
+		w.files = append(w.files, a.Location)
 	}
 	return w
+}
+
+// asCopy names a file as the worker would.
+func (w *wreck) asCopy(a Added, first int64) Added {
+	location := fmt.Sprintf("%s/data/partition=0/%020d-copy.parquet", w.table.chain.Location, first)
+	w.must(os.MkdirAll(filepath.Dir(w.path(location)), 0o700))
+	w.must(os.Rename(w.path(a.Location), w.path(location)))
+	a.Location = location
+	return a
 }
 
 func (w *wreck) must(err error) {
@@ -241,5 +247,36 @@ func TestASalvageTakesNoFailedRequestForALoss(t *testing.T) {
 		if !errors.Is(err, objstore.ErrGone) {
 			t.Errorf("with failing requests for %s: %v", failing, err)
 		}
+	}
+}
+
+// The tombstone is recovered twice: from its hidden file, and from the copy's file, which no readable version lists.
+func TestATombstoneWithTwoSourcesLeavesNoRow(t *testing.T) {
+	w := newWreck(t)
+	rules := &CompactRules{
+		DeletesKey: func(_ context.Context, r *record.Record) (bool, error) { return r.Offset == 41, nil },
+		Index:      keyindex.New(1 << 20).Table(""), KeyBytes: 1 << 20, TargetBytes: 1 << 20, Options: mergeRules(0).Options,
+	}
+	rows := sameRows(40, 50)
+	for i := range rows {
+		rows[i].Key = fmt.Append(nil, "key ", i)
+	}
+	copied := w.asCopy(putRows(t, w.table, 0, rows...), 40)
+	s, _, err := w.table.AppendCompacted(t.Context(), state(t, w.table), 1, []Added{copied}, rules)
+	w.must(err)
+	w.remove(s.version.Metadata.CurrentSnapshot().ManifestList)
+
+	x, plan := w.plan(SalvageLog{LocalStart: 50, TieredEnd: 50, End: 50})
+	s, err = x.Commit(t.Context(), plan, rules.Options, nil)
+	w.must(err)
+	s, err = w.table.Compact(t.Context(), s, 1, []int32{0}, 1<<30, rules)
+	w.must(err)
+
+	got := slices.DeleteFunc(offsets(t, w.table, s, 0), func(offset int64) bool { return offset < 40 })
+	hidden, err := w.table.Hidden(t.Context(), s)
+	w.must(err)
+	tombstones, _ := hidden.Tombstones.Count(0)
+	if want := append(sequence(40, 41), sequence(42, 50)...); !slices.Equal(got, want) || tombstones != 1 {
+		t.Errorf("rows %v and %d tombstones, want %v and 1", got, tombstones, want)
 	}
 }

@@ -20,7 +20,9 @@ func TestTheChartRestoresOnceOnTheFirstPod(t *testing.T) {
 	root := t.TempDir()
 	var paths []string
 	for _, mount := range r.init[0].Mounts {
-		paths = append(paths, mount.Path+"/", filepath.Join(root, mount.Name)+"/")
+		if mount.Path != "/tmp" { // The test's own directories are there.
+			paths = append(paths, mount.Path+"/", filepath.Join(root, mount.Name)+"/")
+		}
 	}
 	local := strings.NewReplacer(paths...).Replace
 	write(t, filepath.Join(root, "config", "korvet.yml"), local(r.files["korvet.yml"]))

@@ -136,6 +136,13 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon or cannot be reloaded."
           description: Replace its files.
+      - alert: KorvetKeytabUnreadable
+        expr: korvet_keytab_reload_failed == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Kerberos keytab of {{ $labels.instance }} cannot be reloaded."
+          description: Replace the file before the broker restarts. The log names the cause.
   # Only the members of a replicated cluster have these metrics. Each reports its own view of all members.
   - name: korvet-peers
     rules:

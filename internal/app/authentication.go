@@ -17,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/mapping"
 	"github.com/korvet-io/korvet/internal/security/oauth"
 	"github.com/korvet-io/korvet/internal/security/sasl"
 	"github.com/korvet-io/korvet/internal/security/tlsconfig"
@@ -28,6 +29,8 @@ import (
 type authentication struct {
 	*process
 	provider *oauth.Verifier // nil: no OAuth provider is configured
+	kerberos *kerberos       // nil: no listener offers GSSAPI
+	subjects mapping.SubjectRules
 	logins   *loginRecorder
 	users    atomic.Pointer[users.Store] // nil until Redis was reached
 }
@@ -36,6 +39,17 @@ func newAuthentication(p *process) (*authentication, error) {
 	a := &authentication{process: p}
 	log := a.log.With(componentKey, "server")
 	a.logins = &loginRecorder{log: log, metrics: a.metrics, limit: rate.NewLimiter(loginLogRate, loginLogBurst)}
+
+	var err error
+	a.subjects, err = mapping.ParseSubjectRules(a.cfg.Login.SubjectRules)
+	if err != nil {
+		return nil, fmt.Errorf("korvet.broker.ssl.principal-mapping-rules %w", err)
+	}
+	a.kerberos, err = newKerberos(p)
+	if err != nil {
+		return nil, err
+	}
+
 	o := &a.cfg.Login.OAuth
 	if o.KeysURL == "" {
 		return a, nil
@@ -52,10 +66,13 @@ func newAuthentication(p *process) (*authentication, error) {
 	return a, nil
 }
 
-// watchKeys keeps the OAuth provider's keys current in the background, until ctx ends.
+// watchKeys keeps the OAuth provider's keys and those of the keytab current in the background, until ctx ends.
 func (a *authentication) watchKeys(ctx context.Context) {
 	if a.provider != nil {
 		a.running.Go(func() { a.provider.Run(ctx) })
+	}
+	if a.kerberos != nil {
+		a.running.Go(func() { a.kerberos.followKeytab(ctx) })
 	}
 }
 
@@ -65,6 +82,8 @@ func (a *authentication) followUsers(ctx context.Context, usesSASL bool) {
 	needed := a.cfg.AuthenticatesHTTP()
 	switch all, err := store.List(ctx); {
 	case err != nil: // Run reports it and tries again
+	case len(all) == 0 && a.kerberos != nil && a.provider == nil:
+		a.log.Info("the HTTP port takes no Kerberos tickets: add a user for the console with korvet users create")
 	case len(all) == 0 && usesSASL && a.provider == nil:
 		a.log.Warn("SASL is enabled, but there are no users: add one with korvet users create")
 	case len(all) > 0 && !needed:
@@ -83,6 +102,9 @@ func (a *authentication) mechanisms(c config.SASL) (all []security.Mechanism) {
 		sasl.OAuthBearer(a.provider.Verify),
 	} {
 		available[m.Name] = m
+	}
+	if a.kerberos != nil {
+		available[security.GSSAPIMechanism] = a.kerberos.mechanism
 	}
 	for _, name := range c.Names() {
 		all = append(all, available[name])
@@ -103,8 +125,8 @@ func (a *authentication) httpAuth(addr *net.TCPAddr) *web.Auth {
 	return &web.Auth{
 		Users:    a.users.Load,
 		Provider: a.provider, SharedToken: c.Storage.Remote.Catalog.Token,
-		RequireCertificate: c.HTTP.TLS.ClientAuthRequired,
-		AnonymousMetrics:   c.Login.AnonymousMetrics, TokenLifetime: c.Login.TokenLifetime,
+		RequireCertificate: c.HTTP.TLS.ClientAuthRequired, SubjectRules: a.subjects,
+		AnonymousMetrics: c.Login.AnonymousMetrics, TokenLifetime: c.Login.TokenLifetime,
 		FailureDelay: c.Login.FailureDelay, SessionLifetime: c.Console.SessionLifetime,
 		OnLogin: a.logins.record,
 	}

@@ -128,6 +128,6 @@ func (p filePolicy) couldLogIn(r *http.Request, l kafkaListener) bool {
 		if mechanism == "OAUTHBEARER" {
 			return proof == web.ProviderToken
 		}
-		return proof == web.Password
+		return proof == web.Password && mechanism != security.GSSAPIMechanism
 	})
 }

@@ -111,7 +111,7 @@ func (p *ports) serveKafka(ctx context.Context, l kafkaListener, kafka *server.S
 	}
 	served := &server.Listener{
 		Listener: recordingListener{l.socket, p.clients}, Name: l.Name,
-		Mechanisms: auth.mechanisms(l.SASL), OnLogin: auth.logins.record,
+		Mechanisms: auth.mechanisms(l.SASL), SubjectRules: auth.subjects, OnLogin: auth.logins.record,
 	}
 	if l.TLS.Enabled {
 		served.TLS = p.certificates[l.Name].Config()

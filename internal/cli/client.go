@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
@@ -47,7 +48,8 @@ func connectError(bootstrap string, err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return fmt.Errorf("interrupted while connecting to %s: %w", bootstrap, err)
-	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism):
+	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism),
+		errors.As(err, new(clientconfig.CredentialsError)):
 		return fmt.Errorf("log in to %s: %w", bootstrap, err)
 	case errors.Is(err, kerr.IllegalSaslState):
 		return fmt.Errorf("the listener on %s does not use SASL, so connect without a login: %w", bootstrap, err)

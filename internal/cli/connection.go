@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
+	"github.com/korvet-io/korvet/internal/security"
 )
 
 // connectionFlags say where a cluster is and how to log in to it.
@@ -60,9 +61,11 @@ var securityFlags = [...]struct {
 	{"sasl-password-file", "sasl.password", "`file` with the user's password", secretfile.ReadText},
 	{"sasl-token-file", clientconfig.TokenEndpoint, "`file` with an OAUTHBEARER token",
 		func(path string) (string, error) { return "file:" + path, nil }},
+	{"sasl-keytab-file", clientconfig.Keytab, "Kerberos keytab `file`; implies GSSAPI", nil},
+	{"sasl-principal", clientconfig.Principal, "Kerberos `principal` (default: the keytab's first); implies GSSAPI", nil},
 	// It is last, because a new user or token clears a profile's mechanism.
 	{"sasl-mechanism", "sasl.mechanism",
-		"`name`: SCRAM-SHA-256 (the default), SCRAM-SHA-512, PLAIN or OAUTHBEARER", nil},
+		"`name`: SCRAM-SHA-256 (the default), SCRAM-SHA-512, PLAIN, OAUTHBEARER, GSSAPI or AWS_MSK_IAM", nil},
 }
 
 func (f *connectionFlags) define(flags *pflag.FlagSet) {
@@ -142,6 +145,9 @@ func (f *connectionFlags) resolve(e *env, changed func(string) bool) (err error)
 			file = f.profile.Path
 		}
 		e.warn(fmt.Sprintf("%s in %s is ignored, because security.protocol does not select it", name, file))
+	}
+	if warning := f.properties.LoginWarning(); warning != "" && f.protocol.SASL {
+		e.warn(warning)
 	}
 	return nil
 }
@@ -246,6 +252,9 @@ func (f *connectionFlags) applySecurityFlags(tlsGiven bool) (err error) {
 			f.properties.ClearFor(flag.property, value)
 		}
 		f.properties[flag.property] = value
+		if flag.property == clientconfig.Keytab || flag.property == clientconfig.Principal {
+			f.properties["sasl.mechanism"] = security.GSSAPIMechanism
+		}
 		f.protocol.TLS = f.protocol.TLS || strings.HasPrefix(flag.name, "tls-")
 		f.protocol.SASL = f.protocol.SASL || strings.HasPrefix(flag.name, "sasl-")
 	}

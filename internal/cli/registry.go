@@ -96,7 +96,7 @@ func (f *connectionFlags) httpClient(
 			address.Host))
 		protocol.SASL = false
 	}
-	if protocol.SASL && address.Scheme == "http" && !config.IsLoopback(address.Hostname()) {
+	if protocol.SASL && f.properties.HasHTTPLogin() && address.Scheme == "http" && !config.IsLoopback(address.Hostname()) {
 		e.warn(fmt.Sprintf("sending the login to %s without TLS", address.Host))
 	}
 	return f.properties.HTTP(ctx, protocol)
@@ -152,7 +152,7 @@ func registryAdvice(err error) string {
 	case schemas.IsNotFound(err):
 		return "List the subjects with 'korvet schemas list', or add one with 'korvet schemas register'."
 	case failure.StatusCode == http.StatusUnauthorized:
-		return "Log in with a profile, --command-config or the --sasl flags."
+		return "Log in with a profile, --command-config or the --sasl flags. A Kerberos ticket does not count here."
 	case failure.StatusCode == http.StatusForbidden:
 		return "Log in as another user, or have an administrator grant access with 'korvet acls add'."
 	case failure.StatusCode == http.StatusNotFound:

@@ -252,7 +252,7 @@ func withCatalogAdvice(err error) error {
 		return fmt.Errorf("%w; %s", err, name)
 	case responded && refusal.Status == http.StatusUnauthorized:
 		return fmt.Errorf("%w; log in with a profile, --command-config or the --sasl flags "+
-			"(--sasl-token-file for a token)", err)
+			"(--sasl-token-file for a token; a Kerberos ticket does not count here)", err)
 	case responded && refusal.Status == http.StatusNotFound:
 		return fmt.Errorf("%w; the broker needs korvet.storage.remote.path and an enabled catalog, or else %s", err, name)
 	}

@@ -57,16 +57,35 @@ func TestSecretsComeFromFiles(t *testing.T) {
 	}
 }
 
+func TestMappingRulesAreNotTakenForPasswordsOrPlaceholders(t *testing.T) {
+	const rule = "RULE:[1:$1@$0]s/(?<user>.*)@.*/${user}/"
+	_, values, err := Load(Sources{
+		NoFile: true, Flags: brokerFlags("sasl.kerberos.principal-to-local-rules=" + rule),
+		Warn: func(warning string) { t.Error(warning) },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if shown, _ := values.lookup(kerberosGroup + "principal-to-local-rules"); shown.Text != rule {
+		t.Errorf("the rule is shown as %s", shown.Text)
+	}
+}
+
 func TestInvalidSecuritySettings(t *testing.T) {
 	for settings, want := range map[string]string{
 		"tls=true key-password=hunter2":                                                            "needs korvet.broker.cert-file",
 		"tls=true cert-file=c key-file=k client-auth-required=true":                                "trust-cert-file",
 		"sasl.enabled=true sasl.mechanisms=PLAIN":                                                  "needs TLS",
 		"sasl.enabled=true sasl.mechanisms=":                                                       "must be a list",
-		"sasl.mechanisms=GSSAPI":                                                                   "must be a list",
+		"sasl.mechanisms=NTLM":                                                                     "must be a list",
 		"sasl.enabled=true sasl.mechanisms=OAUTHBEARER":                                            "jwks-endpoint-url",
 		"sasl.oauthbearer.jwks-endpoint-url=file:///keys":                                          "expected-audience",
 		"sasl.oauthbearer.jwks-endpoint-url=file:///k sasl.oauthbearer.jwks-endpoint-token-file=t": "needs an https URL",
+
+		"sasl.enabled=true sasl.mechanisms=GSSAPI":            "needs korvet.broker.sasl.kerberos.keytab-file",
+		"sasl.kerberos.service-name=kafka/host":               "without a host",
+		"sasl.kerberos.principal-to-local-rules=RULE:[1:$2]":  "invalid rule `RULE:[1:$2]`",
+		"ssl.principal-mapping-rules=DEFAULT,RULE:(?!a).*/b/": "invalid rule `RULE:(?!a).*/b/`",
 
 		"listeners[0].name=a":                                  "listeners[0].port: is missing",
 		"listeners[1].name=a listeners[1].port=1":              "listeners[0].name: is missing",

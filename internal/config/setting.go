@@ -21,6 +21,7 @@ type setting struct {
 	check    func(any) string  // describes why a parsed value is invalid, or returns ""
 	doc      string
 	secret   bool
+	public   bool                  // shown as it is, even if it resembles user:password@host
 	file     func(*Config) *string // records the file that held the value, if it is reloaded later
 	inherits string                // the setting whose value is the default
 	kafka    string                // Kafka's name, under which DescribeConfigs shows it, or ""
@@ -36,6 +37,9 @@ func (s *setting) envName() string { return envName(s.name) }
 func (s *setting) text(value string) string {
 	if s.secret && value != "" {
 		return mask
+	}
+	if s.public {
+		return value
 	}
 	return redact.URI(value)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/security/mapping"
 )
 
 // TLS is the encryption of a listener.
@@ -38,6 +39,8 @@ type Login struct {
 	TokenLifetime    time.Duration // of the HTTP port's access tokens
 	AnonymousMetrics bool
 	OAuth            OAuth
+	Kerberos         Kerberos
+	SubjectRules     string // for client certificates
 }
 
 // OAuth is the provider whose tokens are accepted.
@@ -65,7 +68,7 @@ const (
 func securitySettings() []setting {
 	return slices.Concat(tlsSettings(brokerGroup, "Kafka", func(c *Config) *TLS {
 		return &c.Broker.TLS
-	}), saslSettings(), httpSecuritySettings())
+	}), subjectSettings(), saslSettings(), kerberosSettings(), httpSecuritySettings())
 }
 
 func tlsSettings(group, listener string, of func(*Config) *TLS) []setting {
@@ -86,13 +89,23 @@ func tlsSettings(group, listener string, of func(*Config) *TLS) []setting {
 	}
 }
 
+func subjectSettings() []setting {
+	return []setting{
+		{name: brokerGroup + "ssl.principal-mapping-rules", def: mapping.Default, public: true,
+			field: func(c *Config) any { return &c.Login.SubjectRules },
+			check: parsedBy(mapping.ParseSubjectRules), canonical: units.Trim,
+			doc: "Kafka's [rules](authentication.md#mapping-rules) that turn a client certificate's subject into a " +
+				"user's name, on all listeners and the HTTP port."},
+	}
+}
+
 func saslSettings() []setting {
 	return []setting{
 		{name: brokerGroup + "sasl.enabled", def: "false", field: func(c *Config) any { return &c.Broker.SASL.Enabled },
 			doc: "Clients must log in with [SASL](authentication.md#sasl). The HTTP port then requires a login too."},
 		{name: brokerGroup + "sasl.mechanisms", def: "SCRAM-SHA-256",
 			field: func(c *Config) any { return &c.Broker.SASL.Mechanisms }, check: saslMechanisms,
-			doc: "List of SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and PLAIN. PLAIN requires TLS."},
+			doc: "List of SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI and PLAIN. PLAIN requires TLS."},
 		{name: oauthGroup + "jwks-endpoint-url", field: func(c *Config) any { return &c.Login.OAuth.KeysURL },
 			check: keysURL, canonical: units.Trim,
 			doc: "URL of the OAuth provider's keys: https, http or `file:///path`."},
@@ -142,7 +155,7 @@ func httpSecuritySettings() []setting {
 }
 
 func saslMechanisms(v any) string {
-	known := []string{"SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "PLAIN"}
+	known := []string{"SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI", "PLAIN"}
 	names := SASL{Enabled: true, Mechanisms: v.(string)}.Names()
 	if len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(known, name) }) {
 		return "must be a list of " + strings.Join(known, ", ")
@@ -187,6 +200,8 @@ func (c *Config) validateSecurity(add problemFunc) {
 			"PLAIN sends the password and needs TLS: set "+l.Group+"tls")
 		add(slices.Contains(mechanisms, "OAUTHBEARER") && o.KeysURL == "", l.Group+"sasl.mechanisms", l.SASL.Mechanisms,
 			"OAUTHBEARER needs "+oauthGroup+"jwks-endpoint-url")
+		add(slices.Contains(mechanisms, "GSSAPI") && c.Login.Kerberos.KeytabFile == "", l.Group+"sasl.mechanisms",
+			l.SASL.Mechanisms, "GSSAPI needs "+kerberosGroup+"keytab-file")
 	}
 	c.HTTP.TLS.validate(httpGroup, add)
 	if o.KeysURL != "" {

@@ -37,7 +37,8 @@ func (s Sources) warn(entries []entry) {
 		}
 	}
 	for _, e := range entries {
-		if e.name != "" && placeholder.MatchString(e.text) {
+		namesGroups := strings.Contains(e.text, "(?<") // A mapping rule refers to such a group as ${name}.
+		if e.name != "" && !namesGroups && placeholder.MatchString(e.text) {
 			s.warnf("%s (%s) holds a placeholder, which is not expanded: put the value in the variable %s",
 				e.shown, e.origin, envName(e.name))
 		}

@@ -80,16 +80,37 @@ func (l *Login) ServiceTicket(service string) (Ticket, error) {
 	if err != nil {
 		return Ticket{}, err
 	}
+	return serviceTicket(current, service)
+}
 
-	t := Ticket{Client: current}
-	err = Guard(func() (err error) {
-		t.Ticket, t.SessionKey, err = current.GetServiceTicket(service)
+func serviceTicket(c *client.Client, service string) (Ticket, error) {
+	t := Ticket{Client: c}
+	err := Guard(func() (err error) {
+		t.Ticket, t.SessionKey, err = c.GetServiceTicket(service)
 		return err
 	})
 	if err != nil {
 		return Ticket{}, fmt.Errorf("get a Kerberos ticket for %s: %w", service, err)
 	}
 	return t, nil
+}
+
+// ReplaceServiceTicket asks the KDC for a new ticket for a service whose key may have changed. If that fails, the
+// present ticket stays in use.
+func (l *Login) ReplaceServiceTicket(service string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if l.client == nil {
+		return
+	}
+	fresh, err := client.NewFromCCache(cacheOf(l.ticket), l.client.Config)
+	if err != nil {
+		return
+	}
+	if _, err := serviceTicket(fresh, service); err == nil {
+		l.client = fresh
+	}
 }
 
 // ForgetServiceTickets replaces the client by one that asks the KDC for each service again. Call it when a service

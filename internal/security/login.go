@@ -52,6 +52,9 @@ type Mechanism struct {
 	Start func() Exchange
 }
 
+// GSSAPIMechanism is the name of the SASL mechanism for Kerberos.
+const GSSAPIMechanism = "GSSAPI"
+
 // The mechanisms of attempts that involve no SASL mechanism or HTTP scheme.
 const (
 	TLSMechanism = "TLS"

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/security/mapping"
 )
 
 // subjectKeywords are the attributes that RFC 2253 writes by name. crypto/x509 has a different list.
@@ -23,8 +25,9 @@ type attribute struct {
 // attributeSET is a relative distinguished name. encoding/asn1 recognizes a set by the suffix.
 type attributeSET []attribute
 
-// FromCertificate returns the principal of a verified client certificate: its subject in RFC 2253 form, as in Kafka.
-func FromCertificate(cert *x509.Certificate) (Principal, error) {
+// FromCertificate returns the principal of a verified client certificate. As in Kafka, the rules are applied to its
+// subject in RFC 2253 form.
+func FromCertificate(cert *x509.Certificate, rules mapping.SubjectRules) (Principal, error) {
 	var subject []attributeSET
 	if _, err := asn1.Unmarshal(cert.RawSubject, &subject); err != nil {
 		return Principal{}, &LoginError{Reason: "the certificate's subject is malformed"}
@@ -37,11 +40,16 @@ func FromCertificate(cert *x509.Certificate) (Principal, error) {
 		}
 		names = append(names, strings.Join(parts, "+"))
 	}
-	p := User(strings.Join(names, ","))
-	if p.IsAnonymous() {
-		return p, &LoginError{Reason: "the certificate has no subject"}
+	name := strings.Join(names, ",")
+	if name == "" {
+		return Principal{}, &LoginError{Reason: "the certificate has no subject"}
 	}
-	return p, nil
+
+	user, err := rules.User(name)
+	if err != nil {
+		return Principal{}, &LoginError{User: name, Reason: err.Error()}
+	}
+	return User(user), nil
 }
 
 func (a attribute) String() string {

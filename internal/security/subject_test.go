@@ -5,6 +5,8 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/security/mapping"
 )
 
 func TestCertificatePrincipalIsTheSubjectInRFC2253Form(t *testing.T) {
@@ -18,10 +20,10 @@ func TestCertificatePrincipalIsTheSubjectInRFC2253Form(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = `User:1.2.840.113549.1.9.1=#1603614062,O=Müller,CN=x\,CN\=admin,DC=org`
-	if got, err := FromCertificate(&x509.Certificate{RawSubject: raw}); err != nil || got.String() != want {
+	if got, err := FromCertificate(&x509.Certificate{RawSubject: raw}, mapping.SubjectRules{}); err != nil || got.String() != want {
 		t.Errorf("got %s, %v, want %s", got, err, want)
 	}
-	if got, err := FromCertificate(&x509.Certificate{RawSubject: []byte{0x30, 0}}); err == nil {
+	if got, err := FromCertificate(&x509.Certificate{RawSubject: []byte{0x30, 0}}, mapping.SubjectRules{}); err == nil {
 		t.Errorf("an empty subject became %s", got)
 	}
 }

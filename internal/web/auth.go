@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/mapping"
 	"github.com/korvet-io/korvet/internal/security/oauth"
 	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/web/endpoint"
@@ -40,6 +41,7 @@ type Auth struct {
 	Provider           *oauth.Verifier     // nil: no OAuth provider is trusted
 	SharedToken        string              // empty: no shared token
 	RequireCertificate bool                // in addition to any other credentials
+	SubjectRules       mapping.SubjectRules
 	AnonymousMetrics   bool
 	TokenLifetime      time.Duration
 	SessionLifetime    time.Duration
@@ -145,7 +147,7 @@ func (a *Auth) checkRequest(ctx context.Context, r *http.Request) (mechanism str
 		id, err = a.checkBearer(ctx, token)
 		return "Bearer", id, err
 	case hasCertificate(r):
-		principal, err := security.FromCertificate(r.TLS.VerifiedChains[0][0])
+		principal, err := security.FromCertificate(r.TLS.VerifiedChains[0][0], a.SubjectRules)
 		return security.TLSMechanism, &security.Identity{Principal: principal}, err
 	}
 	return "", nil, errNoCredentials

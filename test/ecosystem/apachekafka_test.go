@@ -44,13 +44,17 @@ transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
 `
 
-// startKafka starts a broker with the given options of its JVM.
-func startKafka(t testing.TB, options []string) *apacheKafka {
+// startKafka starts a broker with the given options of its JVM. Each change rewrites the text of its settings.
+func startKafka(t testing.TB, options []string, changes ...*strings.Replacer) *apacheKafka {
 	t.Helper()
 	address := func() string { return fmt.Sprint("127.0.0.1:", redistest.FreePort(t)) }
 	k := &apacheKafka{t: t, addr: address(), dir: t.TempDir(), java: append(options, "-cp", install(t, "kafka"))}
 	properties := filepath.Join(k.dir, "server.properties")
-	if err := os.WriteFile(properties, fmt.Appendf(nil, kafkaProperties, k.addr, address(), filepath.Join(k.dir, "logs")), 0o600); err != nil {
+	settings := fmt.Sprintf(kafkaProperties, k.addr, address(), filepath.Join(k.dir, "logs"))
+	for _, change := range changes {
+		settings = change.Replace(settings)
+	}
+	if err := os.WriteFile(properties, []byte(settings), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	format := []string{"kafka.tools.StorageTool", "format", "--standalone", "-t", "a2Fma2EtZm9yLWtvcnZldA", "-c", properties}

@@ -10,11 +10,12 @@ import (
 
 func TestDocumentLinksResolve(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)#:]*)(?:#([^)]*))?\)`)
+	code := regexp.MustCompile("(?s)```.*?```|`[^`\n]*`")
 	walk(t, func(file, content string) {
 		if !strings.HasSuffix(file, ".md") {
 			return
 		}
-		for _, found := range link.FindAllStringSubmatch(content, -1) {
+		for _, found := range link.FindAllStringSubmatch(code.ReplaceAllString(content, ""), -1) {
 			target := file
 			if found[1] != "" {
 				target = path.Join(path.Dir(file), found[1])

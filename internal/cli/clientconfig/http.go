@@ -6,6 +6,12 @@ import (
 	"net/http"
 )
 
+// HasHTTPLogin reports whether the SASL login has a form for HTTP. Beside Kerberos and IAM, that is a user's password.
+func (p Properties) HasHTTPLogin() bool {
+	user, _ := p.credentials()
+	return user != "" || !p.onlyForKafka()
+}
+
 // HTTP returns a client with the TLS settings, and a function that adds the SASL login to a request. ctx bounds
 // requests to an OAuth provider.
 func (p Properties) HTTP(ctx context.Context, protocol Protocol) (*http.Client, func(*http.Request) error, error) {
@@ -18,7 +24,7 @@ func (p Properties) HTTP(ctx context.Context, protocol Protocol) (*http.Client, 
 		}
 	}
 	client := &http.Client{Transport: transport}
-	if !protocol.SASL {
+	if !protocol.SASL || !p.HasHTTPLogin() {
 		return client, func(*http.Request) error { return nil }, nil
 	}
 	if !p.usesOAuth() {

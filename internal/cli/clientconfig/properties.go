@@ -15,6 +15,7 @@ import (
 	"github.com/magiconair/properties"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/cli/mskiam"
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 	"github.com/korvet-io/korvet/internal/config/units"
@@ -34,6 +35,7 @@ func Load(path string) (Properties, error) {
 		return nil, fmt.Errorf("parse %s: %w", path, err)
 	}
 
+	p.exposeKeytabPath()
 	p.resolvePaths()
 	return p, nil
 }
@@ -49,7 +51,7 @@ func (p Properties) resolvePaths() {
 			if location.Exists(value[len(prefix):]) {
 				continue
 			}
-		case !strings.HasSuffix(name, ".location"):
+		case !IsPath(name):
 			continue
 		}
 
@@ -58,6 +60,9 @@ func (p Properties) resolvePaths() {
 		}
 	}
 }
+
+// IsPath reports whether a property always names a file.
+func IsPath(name string) bool { return strings.HasSuffix(name, ".location") || name == Keytab }
 
 func parse(data []byte) (Properties, error) {
 	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
@@ -109,7 +114,7 @@ var misspeltBootstrap = regexp.MustCompile(`(?i)boo?t?strap.?server`)
 
 // Unused returns a security property that has no effect with a protocol, or "".
 func (p Properties) Unused(protocol Protocol) string {
-	for _, name := range []string{"sasl.jaas.config", "sasl.username", TokenEndpoint} {
+	for _, name := range []string{"sasl.jaas.config", "sasl.username", TokenEndpoint, Keytab} {
 		if p[name] != "" && !protocol.SASL {
 			return name
 		}
@@ -161,6 +166,9 @@ func (p Properties) Options(ctx context.Context, protocol Protocol) ([]kgo.Opt, 
 		mechanism, err := p.mechanism(ctx)
 		if err != nil {
 			return nil, err
+		}
+		if mechanism.Name() == mskiam.Name && !protocol.TLS { // Whoever reads a signed login can use it for 15 minutes.
+			return nil, fmt.Errorf("%s needs TLS: set security.protocol=SASL_SSL, or add --tls", mskiam.Name)
 		}
 		options = append(options, kgo.SASL(mechanism))
 	}

@@ -20,14 +20,30 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/korvet-io/korvet/internal/cli/mskiam"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/security"
 )
 
 // TokenEndpoint is the property that names an OAuth provider, or with "file:" a file that holds a token.
 const TokenEndpoint = "sasl.oauthbearer.token.endpoint.url"
 
 const tokenTimeout = 10 * time.Second
+
+// CredentialsError means that a broker was reached, but the client could not get what it logs in with.
+type CredentialsError struct{ error }
+
+// external is a mechanism whose credentials come from another service. It returns its errors as CredentialsError.
+type external struct{ sasl.Mechanism }
+
+func (m external) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
+	session, message, err := m.Mechanism.Authenticate(ctx, address)
+	if err != nil {
+		return nil, nil, CredentialsError{err}
+	}
+	return session, message, nil
+}
 
 func (p Properties) mechanism(ctx context.Context) (sasl.Mechanism, error) {
 	if p.usesOAuth() {
@@ -43,9 +59,15 @@ func (p Properties) mechanism(ctx context.Context) (sasl.Mechanism, error) {
 		mechanism = scram.Auth{User: user, Pass: password}.AsSha512Mechanism()
 	case "PLAIN":
 		mechanism = plain.Auth{User: user, Pass: password}.AsMechanism()
+	case security.GSSAPIMechanism:
+		kerberos, err := p.kerberosMechanism()
+		return external{kerberos}, err
+	case mskiam.Name:
+		options, _ := p.iamOptions()
+		return external{mskiam.Mechanism(options)}, nil
 	default:
-		return nil, fmt.Errorf("the SASL mechanism is %q: want SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER",
-			name)
+		return nil, fmt.Errorf("the SASL mechanism is %q: want SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, OAUTHBEARER, "+
+			"GSSAPI or AWS_MSK_IAM", name)
 	}
 	if user == "" || password == "" {
 		return nil, fmt.Errorf("%s needs a user name and a password", mechanism.Name())
@@ -53,15 +75,49 @@ func (p Properties) mechanism(ctx context.Context) (sasl.Mechanism, error) {
 	return mechanism, nil
 }
 
+// mechanismName returns the mechanism that the properties name or imply, or "".
 func (p Properties) mechanismName() string {
-	return strings.ToUpper(cmp.Or(p["sasl.mechanism"], p["sasl.mechanisms"]))
+	name := strings.ToUpper(cmp.Or(p["sasl.mechanism"], p["sasl.mechanisms"]))
+	switch {
+	case name != "" && name != "OAUTHBEARER":
+		return name
+	case p[TokenEndpoint] != "":
+		return "OAUTHBEARER"
+	case p.namesIAMClass(): // MSK takes the same identity by either mechanism.
+		return mskiam.Name
+	case name == "" && p.impliesKerberos():
+		return security.GSSAPIMechanism
+	}
+	return name
 }
 
-func (p Properties) usesOAuth() bool {
-	if name := p.mechanismName(); name != "" {
-		return name == "OAUTHBEARER"
+func (p Properties) usesOAuth() bool { return p.mechanismName() == "OAUTHBEARER" }
+
+// onlyForKafka reports whether the login is of a kind that no HTTP port takes.
+func (p Properties) onlyForKafka() bool {
+	name := p.mechanismName()
+	return name == security.GSSAPIMechanism || name == mskiam.Name
+}
+
+// loginModule returns the class in sasl.jaas.config.
+func (p Properties) loginModule() string {
+	if words := strings.Fields(p["sasl.jaas.config"]); len(words) > 0 {
+		return words[0]
 	}
-	return p[TokenEndpoint] != ""
+	return ""
+}
+
+// LoginWarning names the parts of a login that have no effect, or returns "".
+func (p Properties) LoginWarning() string {
+	_, ignored := p.iamOptions()
+	ownKinit := p["sasl.kerberos.kinit.cmd"] != "" && p.kerberosOptions().Keytab == ""
+	switch name := p.mechanismName(); {
+	case name == mskiam.Name && len(ignored) > 0:
+		return "these options of sasl.jaas.config are ignored: " + strings.Join(ignored, ", ")
+	case name == security.GSSAPIMechanism && ownKinit:
+		return "sasl.kerberos.kinit.cmd is not run: keep the ticket cache current, or set " + Keytab
+	}
+	return ""
 }
 
 func (p Properties) credentials() (user, password string) {
@@ -69,10 +125,10 @@ func (p Properties) credentials() (user, password string) {
 	return cmp.Or(p["sasl.username"], jaas["username"]), cmp.Or(p["sasl.password"], jaas["password"])
 }
 
-// Login returns the name of the SASL user, or OAUTHBEARER.
+// Login returns the name of the SASL user, or that of a mechanism without passwords.
 func (p Properties) Login() string {
-	if p.usesOAuth() {
-		return "OAUTHBEARER"
+	if p.usesOAuth() || p.onlyForKafka() {
+		return p.mechanismName()
 	}
 	user, _ := p.credentials()
 	return user
@@ -85,7 +141,7 @@ func (p Properties) ClearFor(name, value string) {
 	if !token && (name != "sasl.username" || value == p.Login()) {
 		return
 	}
-	keepMechanism := token == p.usesOAuth()
+	keepMechanism := token == p.usesOAuth() && !p.onlyForKafka()
 	maps.DeleteFunc(p, func(name, _ string) bool {
 		return strings.HasPrefix(name, "sasl.") && !(keepMechanism && strings.HasPrefix(name, "sasl.mechanism"))
 	})
@@ -93,6 +149,10 @@ func (p Properties) ClearFor(name, value string) {
 
 // LoginHint names a possible cause of a failed login that is hard to see in a file or a flag, or returns "".
 func (p Properties) LoginHint() string {
+	if p.onlyForKafka() {
+		return ""
+	}
+
 	user, password := p.credentials()
 	if warning := units.NameWarning(user); warning != "" {
 		return "the user name " + warning

@@ -90,7 +90,7 @@ func (s Store) resolvePaths(properties clientconfig.Properties, dir string) {
 	for name, value := range properties {
 		path, isURL := strings.CutPrefix(value, "file:")
 		isTokenFile := name == clientconfig.TokenEndpoint && isURL
-		isPath := strings.HasSuffix(name, ".location") || isTokenFile
+		isPath := clientconfig.IsPath(name) || isTokenFile
 		if !isPath || path == "" || filepath.IsAbs(path) {
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/mapping"
 )
 
 // Listener is a network listener together with its TLS and SASL configuration.
@@ -13,6 +14,8 @@ type Listener struct {
 	Name       string               // empty for the default listener
 	TLS        *tls.Config          // nil: plaintext
 	Mechanisms []security.Mechanism // if there are any, clients must log in with one
+	// SubjectRules name the user of a client certificate.
+	SubjectRules mapping.SubjectRules
 	// OnLogin receives every login and failed TLS handshake. It is required with TLS or Mechanisms and must not block.
 	OnLogin func(security.Attempt)
 }

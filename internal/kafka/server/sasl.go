@@ -51,10 +51,10 @@ func (c *conn) acceptsHandshake(version int16) bool {
 }
 
 // decodeSASL decodes a request and frees its share of the budgets, since a login may wait.
-func decodeSASL(req *Request, into kmsg.Request, maxVersion int16) error {
+func (c *conn) decodeSASL(req *Request, into kmsg.Request, maxVersion int16) error {
 	defer req.Free()
 	into.SetVersion(req.Version)
-	if req.Version < 0 || req.Version > maxVersion || len(req.Body) > maxTokenBytes ||
+	if req.Version < 0 || req.Version > maxVersion || len(req.Body) > c.login.maxMessageBytes() ||
 		into.ReadFrom(bytes.Clone(req.Body)) != nil {
 		return &security.LoginError{Reason: "malformed or oversized " + kmsg.NameForKey(req.Key) + " request"}
 	}
@@ -63,7 +63,7 @@ func decodeSASL(req *Request, into kmsg.Request, maxVersion int16) error {
 
 func (c *conn) saslHandshake(req *Request) (Response, error) {
 	var body kmsg.SASLHandshakeRequest
-	if err := decodeSASL(req, &body, 1); err != nil {
+	if err := c.decodeSASL(req, &body, 1); err != nil {
 		return nil, c.failLogin(err)
 	}
 	c.login.pending = true
@@ -89,7 +89,7 @@ func (c *conn) saslHandshake(req *Request) (Response, error) {
 
 func (c *conn) saslAuthenticate(req *Request) (Response, error) {
 	var body kmsg.SASLAuthenticateRequest
-	if err := decodeSASL(req, &body, 2); err != nil {
+	if err := c.decodeSASL(req, &body, 2); err != nil {
 		return nil, c.failLogin(err)
 	}
 	resp := &kmsg.SASLAuthenticateResponse{Version: req.Version}
@@ -136,7 +136,7 @@ func (c *conn) exchangeRawTokens() error {
 		if err := binary.Read(c.in, binary.BigEndian, &size); err != nil {
 			return c.readError(err)
 		}
-		if size > uint32(min(maxTokenBytes, c.maxFrameBytes())) {
+		if size > uint32(min(c.login.maxMessageBytes(), c.maxFrameBytes())) {
 			return c.failLogin(&security.LoginError{Reason: "oversized SASL message"})
 		}
 		frame, lease, err := c.readFrame(int(size))
@@ -150,6 +150,9 @@ func (c *conn) exchangeRawTokens() error {
 		reply, _, err := c.step(message)
 		if err != nil {
 			return c.failLogin(err)
+		}
+		if !c.login.pending && c.login.mechanism == security.GSSAPIMechanism {
+			return nil // The client has the last word, and would take an empty reply for its next response.
 		}
 		c.responses.push(&Request{Key: kmsg.SASLAuthenticate.Int16()}, 0, Lease{}, began).reply(rawToken(reply), nil)
 	}

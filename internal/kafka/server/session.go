@@ -14,6 +14,9 @@ const (
 	maxLoginBytes = 512 << 10
 	// maxTokenBytes bounds one SASL message.
 	maxTokenBytes = 64 << 10
+	// maxTicketBytes replaces it for GSSAPI. A ticket of Active Directory lists the user's groups in up to 64 KiB, and a
+	// client that delegates sends two.
+	maxTicketBytes = 256 << 10
 	// maxVersionRequests bounds the ApiVersions requests before a login, whose responses are many times their size. A
 	// client needs more than one only to find a version that is served.
 	maxVersionRequests = 8
@@ -50,6 +53,13 @@ func (c *conn) maxFrameBytes() int {
 		return min(maxLoginBytes-c.login.received, c.srv.set.MaxRequestBytes)
 	}
 	return c.srv.set.MaxRequestBytes
+}
+
+func (l *login) maxMessageBytes() int {
+	if l.mechanism == security.GSSAPIMechanism {
+		return maxTicketBytes
+	}
+	return maxTokenBytes
 }
 
 // startSession completes a login and returns the session's lifetime, which is 0 if it has no limit (KIP-368).

@@ -27,7 +27,7 @@ func (c *conn) handshake() error {
 	}
 	if chains := t.ConnectionState().VerifiedChains; len(chains) > 0 {
 		var err error
-		c.info.Caller.Principal, err = security.FromCertificate(chains[0][0])
+		c.info.Caller.Principal, err = security.FromCertificate(chains[0][0], c.listener.SubjectRules)
 		c.reportLogin(security.TLSMechanism, err)
 		if err != nil {
 			return errLoginEnded

@@ -87,7 +87,7 @@ func newAccount(t *testing.T, lifetime time.Duration) *account {
 	}
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_ENDPOINT_URL_STS", sts.URL) // The role of a profile ignores AWS_ENDPOINT_URL.
-	t.Setenv("HTTPS_PROXY", sts.URL) // A request for a real host ends at the mock.
+	t.Setenv("HTTPS_PROXY", sts.URL)          // A request for a real host ends at the mock.
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", a.file)
 	t.Setenv("AWS_CONFIG_FILE", securitytest.WriteFile(t, "[profile chained]\nrole_arn=reader\nsource_profile=other\n"))
 	a.writeKeys(t, "DEFAULT")

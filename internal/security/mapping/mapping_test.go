@@ -37,6 +37,8 @@ var subjectExamples = []example{
 	{"RULE:(?i)CN=kafka/admin/", "CN=\u212aafka", "", "cannot match safely"},
 	{"DEFAULT,RULE:(?=a).*/b/,DEFAULT", "a", "", "invalid rule `RULE:(?=a).*/b/`"},
 	{"RULE:[a-z&&[^b]]/c/", "b", "", "intersection"},
+	{`RULE:\p{Punct}/c/`, "=", "", `the class \p{Punct}`},
+	{`RULE:\p{Lu}/c/`, "Ä", "c", ""},
 	{"RULE:(a*)*/$1/", "a", "", "can be empty"},
 	{"RULE:a/b", "a", "", "invalid rule `RULE:a/b`"},
 	{" , ", "a", "", "must have a rule"},

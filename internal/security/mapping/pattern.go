@@ -50,6 +50,8 @@ func differentInJava(source string) string {
 			_, next, _ = strings.Cut(rest, `\E`)
 		case rest[0] == '\\' && strings.IndexAny(next, "v0123456789") == 0:
 			return "the escape " + rest[:2]
+		case isLongClassName(rest):
+			return "the class " + rest[:strings.Index(rest, "}")+1]
 		case rest[0] == '\\':
 			next = rest[2:]
 		case inClass && (rest[0] == '[' || strings.HasPrefix(rest, "&&")):
@@ -75,6 +77,13 @@ func differentInJava(source string) string {
 		return "the flag i with characters outside ASCII"
 	}
 	return ""
+}
+
+// isLongClassName reports whether text begins with a class such as \p{Punct}, which is a set of ASCII characters in Java
+// and a category of Unicode in Go. Short names such as \p{Lu} mean the same in both.
+func isLongClassName(text string) bool {
+	named := strings.HasPrefix(text, `\p{`) || strings.HasPrefix(text, `\P{`)
+	return named && strings.Index(text, "}") > len(`\p{Lu`)
 }
 
 // repeatsEmptyText finds expressions such as (a*)*, whose group ends up empty in Java but not in Go.

@@ -60,6 +60,8 @@ func newClassic(g *Group, now time.Time) *classicGroup {
 
 func (c *classicGroup) kind() Type { return Classic }
 
+func (c *classicGroup) classic() classicProtocol { return c }
+
 func (c *classicGroup) size() int { return len(c.list) }
 
 // deadline may be early but never late, because heartbeats only postpone deadlines. Tick computes the exact one.

@@ -21,16 +21,16 @@ type topicAccess struct {
 
 // matchedFor lists the authorized topics that match a member's regular expression, sorted by name. Between loading the
 // group and the member's next heartbeat, only the topics of its target count as authorized.
-func (c *consumerGroup) matchedFor(m *consumerMember) []string {
+func (s *subscriptions) matchedFor(m *consumerMember) []string {
 	a := &m.access
 	if !a.restricted {
-		return c.matched(m.regexp)
+		return s.matched(m.regexp)
 	}
-	if a.regexp != m.regexp || a.img != c.img.Version() {
-		a.regexp, a.img = m.regexp, c.img.Version()
+	if a.regexp != m.regexp || a.img != s.img.Version() {
+		a.regexp, a.img = m.regexp, s.img.Version()
 		a.topics = nil
-		for _, name := range c.matched(m.regexp) {
-			if c.topicAllowed(m, name) {
+		for _, name := range s.matched(m.regexp) {
+			if s.topicAllowed(m, name) {
 				a.topics = append(a.topics, name)
 			}
 		}
@@ -38,11 +38,11 @@ func (c *consumerGroup) matchedFor(m *consumerMember) []string {
 	return a.topics
 }
 
-func (c *consumerGroup) topicAllowed(m *consumerMember, topic string) bool {
+func (s *subscriptions) topicAllowed(m *consumerMember, topic string) bool {
 	if m.access.filter != nil {
 		return m.access.filter.AllowsTopic(topic)
 	}
-	t, _ := c.img.Topic(topic)
+	t, _ := s.img.Topic(topic)
 	return slices.ContainsFunc(m.target, func(p TopicPartitions) bool { return p.Topic == t.ID })
 }
 
@@ -53,11 +53,11 @@ func (c *consumerGroup) setFilter(m *consumerMember, filter TopicFilter) bool {
 	}
 	restricted := filter != nil
 	if restricted != m.access.restricted {
-		c.unsaved.member(m)
+		c.unsaved.member(m.id)
 	} else if filter == m.access.filter {
 		return false
 	}
-	before := c.matchedFor(m)
+	before := c.subs.matchedFor(m)
 	m.access = topicAccess{restricted: restricted, filter: filter}
-	return !slices.Equal(before, c.matchedFor(m))
+	return !slices.Equal(before, c.subs.matchedFor(m))
 }

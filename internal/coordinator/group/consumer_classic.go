@@ -6,11 +6,15 @@ import (
 	"unicode/utf8"
 )
 
+// classicBridge serves the classic members of a consumer group, and converts the group between the two protocols. Such a
+// member's generation is its member epoch. It is asked to rejoin where other members simply receive a new assignment.
+type classicBridge struct{ *consumerGroup }
+
 // join handles a JoinGroup. If no member of the consumer protocol would remain, the group is downgraded where that is
 // allowed. Otherwise the classic member gets an immediate response, with its member epoch as the generation.
-func (c *consumerGroup) join(now time.Time, req JoinRequest, to Ticket, out *Effects) {
+func (c classicBridge) join(now time.Time, req JoinRequest, to Ticket, out *Effects) {
 	if c.becomesClassic(now, &req, out) {
-		c.g.m.join(now, req, to, out)
+		c.g.Join(now, req, to, out)
 		return
 	}
 	resp, err := c.joinClassic(now, &req)
@@ -22,7 +26,7 @@ func (c *consumerGroup) join(now time.Time, req JoinRequest, to Ticket, out *Eff
 }
 
 // joinClassic adds or reconciles a member of the classic protocol. On an error, the response has at most a member id.
-func (c *consumerGroup) joinClassic(now time.Time, req *JoinRequest) (JoinResponse, error) {
+func (c classicBridge) joinClassic(now time.Time, req *JoinRequest) (JoinResponse, error) {
 	refused := JoinResponse{MemberID: req.MemberID}
 	if err := c.checkJoin(req); err != nil {
 		return refused, err
@@ -34,7 +38,7 @@ func (c *consumerGroup) joinClassic(now time.Time, req *JoinRequest) (JoinRespon
 	if err != nil {
 		return refused, ErrInconsistentProtocol
 	}
-	owned := sub.owned(c.img)
+	owned := sub.owned(c.subs.img)
 	m, err := c.joiningMember(req, owned)
 	if err != nil {
 		return refused, err
@@ -46,8 +50,8 @@ func (c *consumerGroup) joinClassic(now time.Time, req *JoinRequest) (JoinRespon
 	c.computeTargets(now)
 	c.reconcile(now, m, &owned, subscription)
 	m.joinDeadline, m.rebalanceDeadline = time.Time{}, time.Time{}
-	c.setTimer(&m.sessionDeadline, now.Add(req.Session))
-	c.setTimer(&m.syncDeadline, now.Add(req.Rebalance))
+	c.timers.set(&m.sessionDeadline, now.Add(req.Session))
+	c.timers.set(&m.syncDeadline, now.Add(req.Rebalance))
 	return JoinResponse{
 		Generation:   m.epoch,
 		ProtocolType: consumerType,
@@ -57,10 +61,10 @@ func (c *consumerGroup) joinClassic(now time.Time, req *JoinRequest) (JoinRespon
 }
 
 // checkJoin validates a JoinGroup. It returns ErrLoading until the group has a view of the topics.
-func (c *consumerGroup) checkJoin(req *JoinRequest) error {
+func (c classicBridge) checkJoin(req *JoinRequest) error {
 	known := c.members[req.MemberID] != nil || c.static[req.InstanceID] != nil
 	switch {
-	case c.img == nil:
+	case c.subs.img == nil:
 		return ErrLoading
 	case !utf8.ValidString(req.InstanceID):
 		return ErrInvalidRequest
@@ -75,7 +79,7 @@ func (c *consumerGroup) checkJoin(req *JoinRequest) error {
 }
 
 // allSupport reports whether all classic members support p.
-func (c *consumerGroup) allSupport(p Protocol) bool {
+func (c classicBridge) allSupport(p Protocol) bool {
 	for _, m := range c.members {
 		if m.classic != nil && !slices.ContainsFunc(m.classic.protocols,
 			func(q Protocol) bool { return q.Name == p.Name }) {
@@ -87,26 +91,26 @@ func (c *consumerGroup) allSupport(p Protocol) bool {
 
 // joiningMember returns the member that sent a JoinGroup, creating it if necessary. A new member that reports owned
 // partitions was in the group before, and keeps those that no other member owns until it is reconciled.
-func (c *consumerGroup) joiningMember(req *JoinRequest, owned []TopicPartitions) (*consumerMember, error) {
+func (c classicBridge) joiningMember(req *JoinRequest, owned []TopicPartitions) (*consumerMember, error) {
 	id := req.MemberID
 	if id == "" {
 		id = c.g.set.NewID()
 	}
+	m := &consumerMember{member: member{id: id, instance: req.InstanceID}}
 	holder := c.static[req.InstanceID]
 	switch {
 	case req.InstanceID == "" && c.members[id] != nil:
 		return c.members[id], nil
 	case req.InstanceID == "":
 	case holder != nil && req.MemberID == "":
-		return c.replace(holder, id), nil
+		return c.admit(m), nil
 	case req.MemberID != "":
 		return c.lookup(MemberRef{MemberID: id, InstanceID: req.InstanceID})
 	}
-	m := &consumerMember{id: id, instance: req.InstanceID}
 	c.add(m)
 	if len(owned) > 0 {
 		m.epoch = c.assignmentEpoch
-		c.adopt(m, existing(owned, c.img))
+		c.adopt(m, existing(owned, c.subs.img))
 	}
 	return m, nil
 }
@@ -134,7 +138,7 @@ func equalProtocols(a, b Protocol) bool {
 }
 
 // sync handles a SyncGroup. It responds with the member's assignment in the clients' encoding.
-func (c *consumerGroup) sync(now time.Time, req SyncRequest, to Ticket, out *Effects) {
+func (c classicBridge) sync(now time.Time, req SyncRequest, to Ticket, out *Effects) {
 	resp, err := c.syncClassic(now, &req)
 	if err != nil {
 		resp = SyncResponse{Err: err}
@@ -142,37 +146,37 @@ func (c *consumerGroup) sync(now time.Time, req SyncRequest, to Ticket, out *Eff
 	out.Syncs = append(out.Syncs, SyncResult{to, resp})
 }
 
-func (c *consumerGroup) syncClassic(now time.Time, req *SyncRequest) (SyncResponse, error) {
+func (c classicBridge) syncClassic(now time.Time, req *SyncRequest) (SyncResponse, error) {
 	m, err := c.classicMember(req.MemberRef)
 	switch {
 	case err != nil:
 		return SyncResponse{}, err
 	case req.HasProtocol && (req.Type != consumerType || req.Protocol != m.classic.protocols[0].Name):
 		return SyncResponse{}, ErrInconsistentProtocol
-	case c.img == nil:
+	case c.subs.img == nil:
 		return SyncResponse{}, ErrLoading
 	case m.state != memberUnrevoked && c.needsRejoin(now, m):
 		c.expectJoin(now, m)
 		return SyncResponse{}, ErrRebalanceInProgress
 	}
 	m.syncDeadline = time.Time{}
-	c.setTimer(&m.sessionDeadline, now.Add(m.classic.session))
+	c.timers.set(&m.sessionDeadline, now.Add(m.classic.session))
 	return SyncResponse{
 		Type:       req.Type,
 		Protocol:   req.Protocol,
-		Assignment: encodeAssignment(m.assigned, c.img, m.classic.protocols[0].Metadata),
+		Assignment: encodeAssignment(m.assigned, c.subs.img, m.classic.protocols[0].Metadata),
 	}, nil
 }
 
 // heartbeat handles a classic Heartbeat. The member must rejoin if there are newer targets, if it has partitions to
 // revoke, or if the partitions that it waits for were released.
-func (c *consumerGroup) heartbeat(now time.Time, ref MemberRef) error {
+func (c classicBridge) heartbeat(now time.Time, ref MemberRef) error {
 	m, err := c.classicMember(ref)
 	if err != nil {
 		return err
 	}
-	c.setTimer(&m.sessionDeadline, now.Add(m.classic.session))
-	canTakeReleased := m.state == memberUnreleased && !c.awaitsRelease(m)
+	c.timers.set(&m.sessionDeadline, now.Add(m.classic.session))
+	canTakeReleased := m.state == memberUnreleased && m.target.each(c.owners.freeFor(&m.member))
 	if c.needsRejoin(now, m) || m.state == memberUnrevoked || canTakeReleased {
 		c.expectJoin(now, m)
 		return ErrRebalanceInProgress
@@ -181,7 +185,7 @@ func (c *consumerGroup) heartbeat(now time.Time, ref MemberRef) error {
 }
 
 // classicMember returns the classic member that ref names, and checks its generation.
-func (c *consumerGroup) classicMember(ref MemberRef) (*consumerMember, error) {
+func (c classicBridge) classicMember(ref MemberRef) (*consumerMember, error) {
 	m, err := c.lookup(ref)
 	switch {
 	case err != nil:
@@ -195,7 +199,7 @@ func (c *consumerGroup) classicMember(ref MemberRef) (*consumerMember, error) {
 }
 
 // needsRejoin reports whether targets newer than the member's epoch exist or can be computed now.
-func (c *consumerGroup) needsRejoin(now time.Time, m *consumerMember) bool {
+func (c classicBridge) needsRejoin(now time.Time, m *consumerMember) bool {
 	if m.epoch < c.assignmentEpoch {
 		return true
 	}
@@ -203,8 +207,35 @@ func (c *consumerGroup) needsRejoin(now time.Time, m *consumerMember) bool {
 }
 
 // expectJoin gives a member its rebalance timeout to join again.
-func (c *consumerGroup) expectJoin(now time.Time, m *consumerMember) {
+func (c classicBridge) expectJoin(now time.Time, m *consumerMember) {
 	if m.joinDeadline.IsZero() {
-		c.setTimer(&m.joinDeadline, now.Add(m.rebalance))
+		c.timers.set(&m.joinDeadline, now.Add(m.rebalance))
 	}
+}
+
+// leave handles a LeaveGroup from classic members, or from an administrator, who names only instance ids.
+func (c classicBridge) leave(now time.Time, members []LeavingMember, out *Effects) []LeftMember {
+	left := make([]LeftMember, 0, len(members))
+	var removed []*consumerMember
+	for _, l := range members {
+		m, err := c.leaving(l)
+		if err == nil && !slices.Contains(removed, m) {
+			removed = append(removed, m)
+		}
+		left = append(left, LeftMember{MemberID: l.MemberID, InstanceID: l.InstanceID, Err: err})
+	}
+	if len(removed) > 0 {
+		c.remove(now, removed, out)
+	}
+	return left
+}
+
+func (c classicBridge) leaving(l LeavingMember) (*consumerMember, error) {
+	if l.MemberID == "" && l.InstanceID != "" {
+		if m := c.static[l.InstanceID]; m != nil {
+			return m, nil
+		}
+		return nil, ErrUnknownMember
+	}
+	return c.lookup(MemberRef{MemberID: l.MemberID, InstanceID: l.InstanceID})
 }

@@ -47,15 +47,15 @@ func regexpSize(re *syntax.Regexp) (steps, classes int) {
 }
 
 // addRegexp compiles an expression and caches it in the group.
-func (c *consumerGroup) addRegexp(text string) error {
-	if text == "" || c.regexps[text] != nil {
+func (s *subscriptions) addRegexp(text string) error {
+	if text == "" || s.regexps[text] != nil {
 		return nil
 	}
 	r, err := compileTopics(text)
 	if err != nil {
 		return err
 	}
-	c.regexps[text] = r
+	s.regexps[text] = r
 	return nil
 }
 
@@ -79,30 +79,30 @@ func compileTopics(text string) (*topicRegexp, error) {
 }
 
 // pruneRegexps removes the expressions that no member uses.
-func (c *consumerGroup) pruneRegexps() {
-	if len(c.regexps) == 0 {
+func (s *subscriptions) pruneRegexps() {
+	if len(s.regexps) == 0 {
 		return
 	}
-	used := make(map[string]bool, len(c.regexps))
-	for _, m := range c.members {
+	used := make(map[string]bool, len(s.regexps))
+	for _, m := range s.members {
 		used[m.regexp] = true
 	}
-	for text := range c.regexps {
+	for text := range s.regexps {
 		if !used[text] {
-			delete(c.regexps, text)
+			delete(s.regexps, text)
 		}
 	}
 }
 
 // matched lists the topics that match an expression in the latest view, sorted by name.
-func (c *consumerGroup) matched(text string) []string {
-	r := c.regexps[text]
+func (s *subscriptions) matched(text string) []string {
+	r := s.regexps[text]
 	if r == nil {
 		return nil
 	}
-	if version := c.img.Version(); !r.matched || r.img != version {
+	if version := s.img.Version(); !r.matched || r.img != version {
 		r.topics = nil
-		for _, t := range c.img.All() {
+		for _, t := range s.img.All() {
 			if r.re.MatchString(t.Name) {
 				r.topics = append(r.topics, t.Name)
 			}

@@ -50,7 +50,7 @@ func TestRegularExpressionsFollowTheTopics(t *testing.T) {
 	none := plain("a", 5)
 	none.Regexp = new(string)
 	r.wantBeat(r.mustBeat(none), 5, parts(1, 0, 1, 2, 3, 4, 5))
-	if n := len(r.consumer().regexps); n != 0 {
+	if n := len(r.consumer().subs.regexps); n != 0 {
 		t.Errorf("%d regular expressions kept", n)
 	}
 }

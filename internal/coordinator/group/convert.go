@@ -38,27 +38,27 @@ func (g *Group) upgraded(now time.Time, img Image, c *classicGroup, req *Heartbe
 		if !g.set.Migration.upgrades() || c.protocolType != consumerType || c.size() > g.set.ConsumerMaxSize {
 			return nil, ErrUnsupportedMigration
 		}
-		if err := next.takeOver(now, img, c); err != nil {
+		if err := (classicBridge{next}).takeOver(now, img, c); err != nil {
 			return nil, err
 		}
 	}
 	for _, id := range c.storedIDs() {
 		if next.members[id] == nil {
-			next.unsaved.removeID(id)
+			next.unsaved.remove(id)
 		}
 	}
-	if _, err := next.find(req); err != nil {
+	if _, err := next.find(req, g.set.ConsumerMaxSize); err != nil {
 		return nil, err
 	}
 	if req.Regexp != nil {
-		return next, next.addRegexp(*req.Regexp)
+		return next, next.subs.addRegexp(*req.Regexp)
 	}
 	return next, nil
 }
 
 // takeOver imports the members of a classic group with their partitions. The generation becomes their epoch.
-func (c *consumerGroup) takeOver(now time.Time, img Image, old *classicGroup) error {
-	c.img = img
+func (c classicBridge) takeOver(now time.Time, img Image, old *classicGroup) error {
+	c.subs.img = img
 	c.epoch, c.assignmentEpoch = old.generation, old.generation
 	c.assignor = c.g.set.Assignors[0]
 	var reported []partitionSet
@@ -75,12 +75,12 @@ func (c *consumerGroup) takeOver(now time.Time, img Image, old *classicGroup) er
 		c.add(m)
 		c.adopt(m, assigned)
 		reported = append(reported, existing(sub.owned(img), img))
-		c.setTimer(&m.sessionDeadline, now.Add(m.classic.session))
+		c.timers.set(&m.sessionDeadline, now.Add(m.classic.session))
 	}
 	for i, om := range old.list {
 		c.adopt(c.members[om.id], reported[i])
 	}
-	c.topicsHash = c.hashTopics()
+	c.topicsHash = c.subs.hashTopics()
 	c.unsaved.group = true
 	return nil
 }
@@ -88,9 +88,9 @@ func (c *consumerGroup) takeOver(now time.Time, img Image, old *classicGroup) er
 // adopt gives a member partitions that it had under the classic protocol: those assigned to it, and those it reported
 // in its last join, which it still has if it has not synced. It skips partitions that another member owns, because a
 // client's assignor may have assigned one twice.
-func (c *consumerGroup) adopt(m *consumerMember, partitions partitionSet) {
+func (c classicBridge) adopt(m *consumerMember, partitions partitionSet) {
 	free := partitions.filter(func(tp topicPartition) bool { return c.owners[tp] == nil })
-	c.setPartitions(m, m.assigned.union(free), nil)
+	c.owners.set(&m.member, m.assigned.union(free), nil)
 	m.target = m.assigned
 }
 
@@ -105,7 +105,7 @@ func memberOf(om *classicMember, protocol string) (*consumerMember, *clientSubsc
 		return nil, nil, err
 	}
 	m := &consumerMember{
-		id: om.id, instance: om.instance, client: om.client, rack: sub.rack, rebalance: om.rebalance,
+		member:  member{id: om.id, instance: om.instance, client: om.client, rack: sub.rack, rebalance: om.rebalance},
 		classic: &classicPart{session: om.session, protocols: om.protocols},
 	}
 	m.setTopics(sub.topics)
@@ -114,7 +114,7 @@ func memberOf(om *classicMember, protocol string) (*consumerMember, *clientSubsc
 
 // becomesClassic converts the group to a classic one for a JoinGroup. It does so if the group is empty, or if the
 // newcomer replaces the last member of the consumer protocol and the settings allow a downgrade.
-func (c *consumerGroup) becomesClassic(now time.Time, req *JoinRequest, out *Effects) bool {
+func (c classicBridge) becomesClassic(now time.Time, req *JoinRequest, out *Effects) bool {
 	if len(c.members) > 0 && !c.replacesLast(now, req, out) {
 		return false
 	}
@@ -126,7 +126,7 @@ func (c *consumerGroup) becomesClassic(now time.Time, req *JoinRequest, out *Eff
 
 // replacesLast removes the static member that a JoinGroup replaces, if it is the last member of the consumer protocol
 // and the group may be downgraded.
-func (c *consumerGroup) replacesLast(now time.Time, req *JoinRequest, out *Effects) bool {
+func (c classicBridge) replacesLast(now time.Time, req *JoinRequest, out *Effects) bool {
 	holder := c.static[req.InstanceID]
 	if holder == nil || holder.classic != nil || req.MemberID != "" || c.checkJoin(req) != nil {
 		return false
@@ -142,9 +142,9 @@ func (c *consumerGroup) replacesLast(now time.Time, req *JoinRequest, out *Effec
 
 // mayDowngrade reports whether the group may become a classic one after removing members. Some members must remain, all
 // of them classic and no more than group.max.size.
-func (c *consumerGroup) mayDowngrade(removed []*consumerMember) bool {
+func (c classicBridge) mayDowngrade(removed []*consumerMember) bool {
 	left := len(c.members) - len(removed)
-	if left <= 0 || left > c.g.set.MaxSize || !c.g.set.Migration.downgrades() || c.img == nil {
+	if left <= 0 || left > c.g.set.MaxSize || !c.g.set.Migration.downgrades() || c.subs.img == nil {
 		return false
 	}
 	for _, m := range c.members {
@@ -156,7 +156,7 @@ func (c *consumerGroup) mayDowngrade(removed []*consumerMember) bool {
 }
 
 // downgrade converts the group to a classic one of the remaining members, and starts a rebalance.
-func (c *consumerGroup) downgrade(now time.Time, removed []*consumerMember, out *Effects) {
+func (c classicBridge) downgrade(now time.Time, removed []*consumerMember, out *Effects) {
 	seed := classicSeed{Generation: c.epoch}
 	for _, m := range c.sorted() {
 		seed.Stored = append(seed.Stored, m.id)
@@ -166,7 +166,7 @@ func (c *consumerGroup) downgrade(now time.Time, removed []*consumerMember, out 
 		seed.Members = append(seed.Members, &classicMember{
 			id: m.id, instance: m.instance, client: m.client, session: m.classic.session, rebalance: m.rebalance,
 			protocols:  m.classic.protocols,
-			assignment: encodeAssignment(m.assigned, c.img, m.classic.protocols[0].Metadata),
+			assignment: encodeAssignment(m.assigned, c.subs.img, m.classic.protocols[0].Metadata),
 		})
 	}
 	for id := range c.unsaved.removed {

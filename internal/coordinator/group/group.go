@@ -14,10 +14,7 @@ type Group struct {
 // machine is a group's state under one of the protocols. A migration replaces it.
 type machine interface {
 	kind() Type
-	join(now time.Time, req JoinRequest, to Ticket, out *Effects)
-	sync(now time.Time, req SyncRequest, to Ticket, out *Effects)
-	heartbeat(now time.Time, m MemberRef) error
-	leave(now time.Time, members []LeavingMember, out *Effects) []LeftMember
+	classic() classicProtocol
 	consumerHeartbeat(now time.Time, img Image, req HeartbeatRequest, to Ticket, out *Effects)
 	tick(now time.Time, img Image, out *Effects)
 	deadline() time.Time
@@ -29,6 +26,14 @@ type machine interface {
 	subscribed(topic string) bool
 	size() int
 	abandon(out *Effects)
+}
+
+// classicProtocol handles the membership requests of the classic protocol.
+type classicProtocol interface {
+	join(now time.Time, req JoinRequest, to Ticket, out *Effects)
+	sync(now time.Time, req SyncRequest, to Ticket, out *Effects)
+	heartbeat(now time.Time, m MemberRef) error
+	leave(now time.Time, members []LeavingMember, out *Effects) []LeftMember
 }
 
 // New returns an empty group with no stored state.
@@ -54,20 +59,20 @@ func (g *Group) Use(s *Settings) { g.set = s }
 
 // Join handles a JoinGroup. The response comes when all members have joined or the rebalance times out.
 func (g *Group) Join(now time.Time, req JoinRequest, to Ticket, out *Effects) {
-	g.m.join(now, req, to, out)
+	g.m.classic().join(now, req, to, out)
 }
 
 // Sync handles a SyncGroup. The response comes once the leader has sent the assignment.
 func (g *Group) Sync(now time.Time, req SyncRequest, to Ticket, out *Effects) {
-	g.m.sync(now, req, to, out)
+	g.m.classic().sync(now, req, to, out)
 }
 
 // Heartbeat handles a Heartbeat of the classic protocol.
-func (g *Group) Heartbeat(now time.Time, m MemberRef) error { return g.m.heartbeat(now, m) }
+func (g *Group) Heartbeat(now time.Time, m MemberRef) error { return g.m.classic().heartbeat(now, m) }
 
 // Leave removes members and returns the outcome for each.
 func (g *Group) Leave(now time.Time, members []LeavingMember, out *Effects) []LeftMember {
-	return g.m.leave(now, members, out)
+	return g.m.classic().leave(now, members, out)
 }
 
 // ConsumerHeartbeat handles a ConsumerGroupHeartbeat (KIP-848).

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -8,27 +9,32 @@ import (
 	"github.com/google/uuid"
 )
 
-// partitionRanges is the stored form of a partitionSet: ranges such as "0-9,12", by topic id.
-type partitionRanges map[uuid.UUID]string
-
-func rangesOf(s partitionSet) partitionRanges {
-	ranges := make(partitionRanges, len(s))
+// MarshalJSON returns the stored form of a set: ranges such as "0-9,12", by topic id.
+func (s partitionSet) MarshalJSON() ([]byte, error) {
+	ranges := make(map[uuid.UUID]string, len(s))
 	for _, t := range s {
 		ranges[t.Topic] = formatPartitions(t.Partitions)
 	}
-	return ranges
+	return json.Marshal(ranges)
 }
 
-func (l partitionRanges) set() (partitionSet, error) {
-	byID := make(map[uuid.UUID][]int32, len(l))
-	for id, text := range l {
+// UnmarshalJSON reads what MarshalJSON wrote.
+func (s *partitionSet) UnmarshalJSON(stored []byte) error {
+	var ranges map[uuid.UUID]string
+	if err := json.Unmarshal(stored, &ranges); err != nil {
+		return err
+	}
+
+	byID := make(map[uuid.UUID][]int32, len(ranges))
+	for id, text := range ranges {
 		partitions, err := parsePartitions(text)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		byID[id] = partitions
 	}
-	return setOfTopics(byID), nil
+	*s = setOfTopics(byID)
+	return nil
 }
 
 // formatPartitions writes ascending numbers as ranges.

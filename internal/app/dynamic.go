@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/coordinator/streams"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
@@ -42,10 +43,22 @@ func groupOverrides(store *metadata.Store) func(string, *group.Settings) *group.
 			"consumer.assignment.interval.ms": &s.AssignmentInterval,
 			"share.session.timeout.ms":        &s.ShareSession,
 			"share.heartbeat.interval.ms":     &s.ShareHeartbeat,
+
+			"streams.session.timeout.ms":         &s.Streams.Session,
+			"streams.heartbeat.interval.ms":      &s.Streams.Heartbeat,
+			"streams.assignment.interval.ms":     &s.Streams.AssignmentInterval,
+			"streams.initial.rebalance.delay.ms": &s.Streams.InitialDelay,
 		} {
 			if ms, err := strconv.ParseInt(own[setting], 10, 32); err == nil {
 				*field = time.Duration(ms) * time.Millisecond
 			}
+		}
+
+		if standbys, err := strconv.Atoi(own["streams.num.standby.replicas"]); err == nil {
+			s.Streams.Standbys = standbys
+		}
+		if tags, set := own["streams.rack.aware.assignment.tags"]; set {
+			s.Streams.Tags = streams.ParseTags(tags)
 		}
 		return &s
 	}

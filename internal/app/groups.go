@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
+	"github.com/korvet-io/korvet/internal/coordinator/streams"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
@@ -40,6 +41,7 @@ func coordinatorSettings(all *config.Config) groupcoord.Settings {
 			ShareSession:       all.Share.Session,
 			ShareHeartbeat:     all.Share.Heartbeat,
 			ShareMaxSize:       all.Share.MaxSize,
+			Streams:            streamsSettings(&all.Streams),
 			NewID:              func() string { return uuid.Must(uuid.NewRandomFromReader(rand.Reader)).String() },
 		},
 		Retention:     time.Duration(c.OffsetsRetentionMinutes) * time.Minute,
@@ -47,6 +49,17 @@ func coordinatorSettings(all *config.Config) groupcoord.Settings {
 		CommitTimeout: c.OffsetsCommitTimeout,
 		MirrorEvery:   c.NativeInterval,
 		LoadParallel:  loadParallel,
+	}
+}
+
+func streamsSettings(c *config.Streams) group.StreamsSettings {
+	return group.StreamsSettings{
+		Session:            c.Session,
+		Heartbeat:          c.Heartbeat,
+		InitialDelay:       c.InitialDelay,
+		AssignmentInterval: c.AssignmentInterval,
+		MaxSize:            c.MaxSize,
+		Rules:              streams.Rules{Standbys: c.Standbys, Tags: streams.ParseTags(c.Tags)},
 	}
 }
 

@@ -82,7 +82,7 @@ func (f *consumeFlags) readShare(
 // unless it has its own share.auto.offset.reset.
 func (f *consumeFlags) prepareShare(ctx context.Context, client *kgo.Client) error {
 	admin := kadm.NewClient(client)
-	found, err := groups.Describe(ctx, admin, []string{f.group})
+	found, err := groups.Describe(ctx, client, []string{f.group})
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
 	case err != nil:
@@ -103,8 +103,8 @@ func (f *consumeFlags) prepareShare(ctx context.Context, client *kgo.Client) err
 	if len(reset.Selections) == 0 || hasOwnReset(ctx, client, f.group) {
 		return nil
 	}
-	if _, err = groups.Reset(ctx, admin, []string{f.group}, reset); err != nil {
-		if found, _ := groups.Describe(ctx, admin, []string{f.group}); len(found) > 0 && len(found[0].Members) > 0 {
+	if _, err = groups.Reset(ctx, client, []string{f.group}, reset); err != nil {
+		if found, _ := groups.Describe(ctx, client, []string{f.group}); len(found) > 0 && len(found[0].Members) > 0 {
 			return nil // the group's setting decides
 		}
 	}

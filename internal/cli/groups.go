@@ -97,7 +97,7 @@ func (f *groupsFlags) define(cmd *cobra.Command) {
 	flags.VarPF(&f.state, "state", "",
 		"show each group's state; list can also filter by it: --state stable,empty").NoOptDefVal = filterOn
 	flags.VarPF(&f.kind, "type", "",
-		"list each group's type, or filter by it: --type classic,consumer,share").NoOptDefVal = filterOn
+		"list each group's type, or filter by it: --type classic,consumer,share,streams").NoOptDefVal = filterOn
 	flags.BoolVar(&f.members, "members", false, "describe the members")
 	flags.BoolVar(&f.offsets, "offsets", false, "describe offsets and lag (the default)")
 	flags.BoolVar(&f.verbose, "verbose", false, "also describe epochs and assignments")
@@ -151,7 +151,7 @@ func (f *groupsFlags) apply(
 	admin := kadm.NewClient(client)
 	switch {
 	case f.describe:
-		described, err := groups.Describe(ctx, admin, names)
+		described, err := groups.Describe(ctx, client, names)
 		if !f.members && !f.state.on {
 			err = errors.Join(err, groups.AddOffsets(ctx, admin, described),
 				groups.AddShareOffsets(ctx, client, described))
@@ -161,7 +161,7 @@ func (f *groupsFlags) apply(
 		for _, warning := range job.Plan.Match(names) {
 			printWarning(p.err, warning)
 		}
-		offsets, err := groups.Reset(ctx, admin, names, job)
+		offsets, err := groups.Reset(ctx, client, names, job)
 		return errors.Join(err, p.reset(offsets, &f.reset, f.allGroups || len(names) > 1))
 	case f.delete:
 		return p.done(groups.Delete(ctx, admin, names))

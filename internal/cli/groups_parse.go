@@ -39,9 +39,9 @@ func (f *filter) Type() string { return "bool" }
 
 // The states and types of groups, as Kafka spells them.
 var (
-	groupStates = []string{"Assigning", "CompletingRebalance", "Dead", "Empty", "PreparingRebalance",
+	groupStates = []string{"Assigning", "CompletingRebalance", "Dead", "Empty", "NotReady", "PreparingRebalance",
 		"Reconciling", "Stable"}
-	groupTypes = []string{"Classic", "Consumer", "Share"}
+	groupTypes = []string{"Classic", "Consumer", "Share", "Streams"}
 )
 
 // parseFilters accepts values that follow --state and --type after a space, as kafka-consumer-groups does. They arrive

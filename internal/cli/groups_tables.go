@@ -23,6 +23,9 @@ func (p groupsPrinter) describe(list []groups.Description, members, state bool) 
 		if len(g.Members) == 0 {
 			fmt.Fprintf(p.err, "group %s has no members\n", escape.Line(g.Group))
 		}
+		if g.Streams != nil && g.Streams.Problem != "" {
+			fmt.Fprintf(p.err, "group %s is not ready: %s\n", escape.Line(g.Group), escape.Line(g.Streams.Problem))
+		}
 		rows := p.offsetRows(g)
 		switch {
 		case members:
@@ -86,12 +89,18 @@ func (p groupsPrinter) memberRows(g groups.Description) [][]string {
 		return append(cells, rest...)
 	}
 	head := row("GROUP", "CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", "#PARTITIONS")
+	if g.Streams != nil {
+		head = append(head, "ENDPOINT", "ACTIVE-TASKS", "STANDBY-TASKS")
+	}
 	if p.verbose {
 		head = append(head, "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT")
 	}
 	rows := [][]string{head}
 	for _, m := range g.Members {
 		cells := row(g.Group, m.ConsumerID, orDash(m.InstanceID), m.Host, m.ClientID, fmt.Sprint(m.PartitionCount()))
+		if t := m.Streams; t != nil {
+			cells = append(cells, orDash(t.Endpoint), assignment(t.Active), assignment(t.Standby))
+		}
 		if p.verbose {
 			cells = append(cells, number(m.Epoch), assignment(m.Assignment), number(g.AssignmentEpoch),
 				assignment(m.Target))

@@ -23,6 +23,7 @@ type Config struct {
 	Storage      Storage
 	Groups       Groups
 	Share        Share
+	Streams      Streams
 	Transactions Transactions
 	ACL          ACL
 	HTTP         HTTP

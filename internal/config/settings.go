@@ -18,6 +18,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, securitySettings()...)
 	rows = append(rows, groupSettings()...)
 	rows = append(rows, shareSettings()...)
+	rows = append(rows, streamsSettings()...)
 	rows = append(rows, transactionSettings()...)
 	rows = append(rows, aclSettings()...)
 	rows = append(rows, redisSettings("korvet.redis.", "", func(c *Config) *Redis { return &c.Redis })...)

@@ -62,7 +62,7 @@ func groupSettings() []setting {
 			doc: "Maximum size of a commit's metadata. More returns OFFSET_METADATA_TOO_LARGE."},
 		{name: "korvet.broker.max-member-metadata-bytes", def: "1MB",
 			field: func(c *Config) any { return &c.Groups.MaxMemberMetadataBytes }, check: between(1024, 1<<30),
-			doc: "Maximum size of a member's protocols or subscription. More returns INVALID_REQUEST."},
+			doc: "Maximum size of a member's protocols, subscription or topology. More returns INVALID_REQUEST."},
 		{name: "korvet.broker.native-groups-interval", def: "1s",
 			field: func(c *Config) any { return &c.Groups.NativeInterval }, check: between(0, 3_600_000),
 			doc: "Interval at which commits are mirrored to the stream groups `kafka:<group>` (XINFO GROUPS). " +

@@ -35,6 +35,7 @@ func (c *Config) Validate() Problems {
 		g.ConsumerHeartbeat,
 		fmt.Sprintf("must be below korvet.broker.group-consumer-session-timeout-ms, %v", g.ConsumerSession))
 	c.Share.validate(add)
+	c.Streams.validate(add)
 	r := &c.Storage.Remote
 	add(r.Path != "" && strings.ContainsFunc(c.Namespace, invalidInFolderName), "korvet.namespace", c.Namespace,
 		"must consist of letters, digits, -, _ and . when korvet.storage.remote.path is set, "+

@@ -11,8 +11,8 @@ import (
 
 // Group is a group with all its commits.
 type Group struct {
-	Name, State string
-	Offsets     kadm.OffsetResponses
+	Name, State, Type string
+	Offsets           kadm.OffsetResponses
 }
 
 // Active reports whether a group has members.
@@ -56,7 +56,7 @@ func (c *Cluster) Groups(ctx context.Context) ([]Group, error) {
 		if one.Err != nil {
 			return nil, fmt.Errorf("fetch offsets of group %s: %w", name, one.Err)
 		}
-		groups = append(groups, Group{Name: name, State: listed[name].State, Offsets: one.Fetched})
+		groups = append(groups, Group{Name: name, State: listed[name].State, Type: listed[name].GroupType, Offsets: one.Fetched})
 	}
 	return groups, nil
 }

@@ -117,6 +117,8 @@ func runAll(t *testing.T, to *target, only ...string) {
 		{"Administration", administrationRows()},
 		{"Commits", commitRows()},
 		{"ConsumerGroups", consumerGroupRows()},
+		{"StreamsGroups", streamsGroupRows()},
+		{"StreamsTopologies", streamsTopologyRows()},
 		{"ShareGroups", shareGroupRows()},
 		{"ShareFetch", shareFetchRows()},
 	} {

@@ -84,6 +84,10 @@ func groupResponseCode(c *conn, resp kmsg.Response) string {
 		return code(r.Groups[0].ErrorCode)
 	case *kmsg.OffsetDeleteResponse:
 		return code(r.ErrorCode)
+	case *kmsg.StreamsGroupHeartbeatResponse:
+		return code(r.ErrorCode)
+	case *kmsg.StreamsGroupDescribeResponse:
+		return code(r.Groups[0].ErrorCode)
 	case *kmsg.ConsumerGroupHeartbeatResponse:
 		return code(r.ErrorCode)
 	case *kmsg.ConsumerGroupDescribeResponse:

@@ -30,10 +30,17 @@ type sharer struct {
 // newShareGroup returns an unused group id with settings. Unless they say otherwise, it begins at the log start.
 func (c *conn) newShareGroup(settings ...change) string {
 	c.t.Helper()
-	group, reset := c.newGroup(), set("share.auto.offset.reset", "earliest")
+	reset := set("share.auto.offset.reset", "earliest")
 	if !slices.ContainsFunc(settings, func(s change) bool { return s.name == reset.name }) {
 		settings = append(settings, reset)
 	}
+	return c.newGroupWith(settings...)
+}
+
+// newGroupWith returns the name of a group that has only settings.
+func (c *conn) newGroupWith(settings ...change) string {
+	c.t.Helper()
+	group := c.newGroup()
 	if got := c.alter(alterConfigs(1, kmsg.ConfigResourceTypeGroupConfig, group, settings...)); got != "OK" {
 		c.t.Fatalf("set %v: %s", settings, got)
 	}

@@ -71,7 +71,7 @@ func eachVersion(t *testing.T, to *target, test func(c *conn, key kmsg.Key, v in
 }
 
 func sweepOf(key kmsg.Key) (s sweep, known bool) {
-	for _, table := range []map[kmsg.Key]sweep{sweeps, groupSweeps, shareSweeps, adminSweeps} {
+	for _, table := range []map[kmsg.Key]sweep{sweeps, groupSweeps, shareSweeps, streamsSweeps, adminSweeps} {
 		if s, known = table[key]; known {
 			break
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/groups"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -219,21 +220,13 @@ func (w *world) awaitMembers(group string, n int) {
 	})
 }
 
-// describe returns a group's state and number of members. Classic and consumer groups need different requests.
+// describe returns a group's state and number of members.
 func (w *world) describe(group string) (state string, members int, err error) {
-	classic, err := w.admin.DescribeGroups(w.context(), group)
+	found, err := groups.Describe(w.context(), w.client, []string{group})
 	if err != nil {
 		return "", 0, err
 	}
-	if g := classic[group]; g.Err == nil && g.State != "Dead" {
-		return g.State, len(g.Members), nil
-	}
-	consumer, err := w.admin.DescribeConsumerGroups(w.context(), group)
-	if err != nil {
-		return "", 0, err
-	}
-	g := consumer[group]
-	return g.State, len(g.Members), g.Err
+	return found[0].State, len(found[0].Members), nil
 }
 
 // awaitCommitted waits until the group has committed the end of each partition of the topic.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
@@ -28,6 +29,8 @@ type Description struct {
 	Members         []Member `json:"members"`
 	Offsets         []Offset `json:"offsets,omitempty"`   // set by AddOffsets
 	TotalLag        *int64   `json:"total_lag,omitempty"` // set by AddOffsets, unless it is unknown
+
+	Streams *Application `json:"streams,omitempty"` // only in a streams group
 }
 
 // Member is one consumer in a group.
@@ -39,6 +42,7 @@ type Member struct {
 	Epoch      *int32             `json:"epoch"` // nil in a classic group
 	Assignment map[string][]int32 `json:"assignment"`
 	Target     map[string][]int32 `json:"target_assignment"` // nil in a classic group
+	Streams    *Thread            `json:"streams,omitempty"` // only in a streams group
 }
 
 // PartitionCount returns the number of partitions assigned to the member.
@@ -51,13 +55,14 @@ func (m Member) PartitionCount() int {
 }
 
 // Describe describes groups of any type, sorted by name.
-func Describe(ctx context.Context, client *kadm.Client, names []string) ([]Description, error) {
+func Describe(ctx context.Context, client *kgo.Client, names []string) ([]Description, error) {
 	if len(names) == 0 {
 		return nil, nil // kadm would describe all groups
 	}
+	admin := kadm.NewClient(client)
 	var found []Description
 	// Errors are ignored here: a group that is missing from this response is described as a classic group below.
-	consumers, _ := client.DescribeConsumerGroups(ctx, names...)
+	consumers, _ := admin.DescribeConsumerGroups(ctx, names...)
 	classic := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		d, ok := consumers[name]
 		if ok = ok && d.Err == nil; ok {
@@ -68,7 +73,7 @@ func Describe(ctx context.Context, client *kadm.Client, names []string) ([]Descr
 	if len(classic) == 0 {
 		return sortedGroups(found), nil
 	}
-	described, err := client.DescribeGroups(ctx, classic...)
+	described, err := admin.DescribeGroups(ctx, classic...)
 	if err != nil {
 		return sortedGroups(found), fmt.Errorf("describe groups: %w", err)
 	}
@@ -78,10 +83,14 @@ func Describe(ctx context.Context, client *kadm.Client, names []string) ([]Descr
 		switch {
 		// DescribeGroups before v6 says Dead.
 		case !ok, d.State == "Dead" && d.Err == nil, errors.Is(d.Err, kerr.GroupIDNotFound):
-			if share, err := describeShare(ctx, client, name); err != nil {
+			one, err := describeShare(ctx, admin, name)
+			if ok && errors.Is(err, kerr.GroupIDNotFound) {
+				one, err = describeStreams(ctx, client, name, d.Coordinator)
+			}
+			if err != nil {
 				problems = append(problems, kafkaadmin.GroupError("describe", name, err, ""))
 			} else {
-				found = append(found, share)
+				found = append(found, one)
 			}
 		case d.Err != nil:
 			problems = append(problems, kafkaadmin.GroupError("describe", name, d.Err, d.ErrMessage))

@@ -8,17 +8,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 // Reset computes new offsets for each group and, with Execute, commits them. A group that has members is left
 // unchanged.
-func Reset(ctx context.Context, client *kadm.Client, names []string, o ResetOptions) ([]NewOffset, error) {
+func Reset(ctx context.Context, kafka *kgo.Client, names []string, o ResetOptions) ([]NewOffset, error) {
+	client := kadm.NewClient(kafka)
 	all := []NewOffset{}
 	var problems []error
 	for _, name := range names {
-		r := resetter{ResetOptions: o, client: client}
+		r := resetter{ResetOptions: o, kafka: kafka, client: client}
 		plan, err := r.planReset(ctx, name)
 		if err == nil && o.Execute && r.Share {
 			err = resetShare(ctx, client, name, plan)
@@ -36,12 +38,13 @@ func Reset(ctx context.Context, client *kadm.Client, names []string, o ResetOpti
 
 type resetter struct {
 	ResetOptions
+	kafka  *kgo.Client
 	client *kadm.Client
 }
 
 // planReset computes the new offsets of one group. It sets Share to the type of a group that exists.
 func (r *resetter) planReset(ctx context.Context, group string) ([]NewOffset, error) {
-	found, err := Describe(ctx, r.client, []string{group})
+	found, err := Describe(ctx, r.kafka, []string{group})
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) { // the first commit creates the group
 		return nil, err
 	}

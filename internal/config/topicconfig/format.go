@@ -30,6 +30,7 @@ var (
 
 	ColumnPrefixes = Feature{"column prefixes", 7}
 	DroppedValues  = Feature{"tables without raw values", 7}
+	StreamsGroups  = Feature{"streams groups", 7}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

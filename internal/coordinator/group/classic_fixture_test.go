@@ -84,7 +84,10 @@ func storeChanges(st Stored, c *Changes) Stored {
 		delete(members, id)
 	}
 	maps.Copy(members, c.Members)
-	return Stored{Generation: c.Generation, Group: c.Group, Members: members}
+	if c.Group != nil {
+		st.Group = c.Group
+	}
+	return Stored{Generation: c.Generation, Group: st.Group, Members: members}
 }
 
 // advance advances the clock, ticking at each deadline.

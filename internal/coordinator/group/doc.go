@@ -1,5 +1,6 @@
 // Package group is the state machine of one consumer group. It implements the classic protocol (JoinGroup, SyncGroup),
-// the consumer protocol of KIP-848, migration between the two, and the membership of share groups (KIP-932).
+// the consumer protocol of KIP-848, migration between the two, streams groups (KIP-1071) and the membership of share
+// groups (KIP-932). Consumer groups and streams groups are built on roster.
 //
 // It is pure: events in, effects out. It does no I/O, reads no clock and draws no random numbers; time comes with each
 // event, and ids come from Settings. A Group is not safe for concurrent use: package groupcoord holds one lock per

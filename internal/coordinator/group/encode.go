@@ -28,6 +28,8 @@ func decode(g *Group, st Stored, now time.Time) (machine, error) {
 		return decodeConsumer(g, st, now)
 	case Share:
 		return decodeShare(g, st, now)
+	case Streams:
+		return decodeStreams(g, st, now)
 	default:
 		return nil, fmt.Errorf("decode group: unknown type %q", record.Type)
 	}
@@ -40,7 +42,10 @@ func (e *Effects) save(c *Changes) {
 		return
 	}
 	s := e.Save
-	s.Generation, s.Group = c.Generation, c.Group
+	s.Generation = c.Generation
+	if c.Group != nil {
+		s.Group = c.Group
+	}
 	s.Gone = slices.DeleteFunc(s.Gone, func(id string) bool { return c.Members[id] != nil })
 	if s.Members == nil {
 		s.Members = map[string][]byte{}

@@ -82,6 +82,8 @@ func (w *simulation) checkReaders() {
 
 func (w *simulation) isMember(id string) bool {
 	switch g := w.g.m.(type) {
+	case *streamsGroup:
+		return g.members[id] != nil
 	case *consumerGroup:
 		return g.members[id] != nil
 	case *classicGroup:

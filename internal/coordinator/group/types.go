@@ -27,6 +27,8 @@ type Settings struct {
 	ShareHeartbeat time.Duration // group.share.heartbeat.interval.ms
 	ShareMaxSize   int           // group.share.max.size
 
+	Streams StreamsSettings
+
 	// NewID returns the unique random part of a member id.
 	NewID func() string
 }
@@ -50,12 +52,13 @@ const (
 	Classic  Type = "classic"
 	Consumer Type = "consumer"
 	Share    Type = "share"
+	Streams  Type = "streams"
 )
 
 // State is a group's state, as DescribeGroups and ListGroups name it.
 type State string
 
-// The states of classic groups, then those of consumer groups.
+// The states of classic groups, then those of consumer and streams groups.
 const (
 	Empty               State = "Empty"
 	PreparingRebalance  State = "PreparingRebalance"
@@ -64,6 +67,7 @@ const (
 	Dead                State = "Dead"
 	Assigning           State = "Assigning"
 	Reconciling         State = "Reconciling"
+	NotReady            State = "NotReady" // a streams group whose topics are missing or do not fit
 )
 
 // Ticket identifies a request that waits for its response.
@@ -192,6 +196,8 @@ type HeartbeatRequest struct {
 	Filter TopicFilter
 	// MintMemberID is set if the coordinator issues a joining member's id (v0). v1 clients generate their own.
 	MintMemberID bool
+	// Streams is set in a StreamsGroupHeartbeat.
+	Streams *StreamsRequest
 }
 
 // HeartbeatResponse is the response to a ConsumerGroupHeartbeat.
@@ -201,6 +207,7 @@ type HeartbeatResponse struct {
 	Epoch      int32
 	Interval   time.Duration
 	Assignment *[]TopicPartitions // nil: unchanged
+	Streams    *StreamsResponse   // set if a StreamsGroupHeartbeat succeeds
 }
 
 // HeartbeatResult completes a ticket of ConsumerHeartbeat.
@@ -231,7 +238,7 @@ type Image interface {
 type Changes struct {
 	// Generation is the generation or group epoch. Commits of older ones are rejected.
 	Generation int32
-	Group      []byte            // the group record
+	Group      []byte            // the group record; nil: unchanged
 	Members    map[string][]byte // by member id
 	Gone       []string          // ids of removed members
 }
@@ -254,7 +261,8 @@ type Description struct {
 	AssignmentEpoch int32
 	Since           time.Time // when the state began
 	Members         []MemberDescription
-	ShareTopics     []uuid.UUID // those that a share group may have offsets in, sorted; must not be changed
+	ShareTopics     []uuid.UUID         // those that a share group may have offsets in, sorted; must not be changed
+	Streams         *StreamsDescription // set by Describe in a streams group
 }
 
 // MemberDescription describes one member.
@@ -271,4 +279,6 @@ type MemberDescription struct {
 	Assigned []TopicPartitions
 	Target   []TopicPartitions
 	Classic  bool // a member of the classic protocol in a consumer group
+	// Set in streams groups, with Epoch.
+	Streams *StreamsMemberDescription
 }

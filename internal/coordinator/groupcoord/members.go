@@ -116,6 +116,21 @@ func (c *Coordinator) ConsumerHeartbeat(name string, req group.HeartbeatRequest,
 		done(group.HeartbeatResponse{Err: group.ErrInvalidRequest})
 		return
 	}
+	c.heartbeat(name, (*group.Group).ConsumerHeartbeat, req, done)
+}
+
+// StreamsHeartbeat handles a StreamsGroupHeartbeat (KIP-1071). done is called once, after any change is stored.
+func (c *Coordinator) StreamsHeartbeat(name string, req group.HeartbeatRequest, done func(group.HeartbeatResponse)) {
+	c.heartbeat(name, (*group.Group).StreamsHeartbeat, req, done)
+}
+
+// heartbeatFunc is the method of a group that handles one protocol's heartbeats.
+type heartbeatFunc func(*group.Group, time.Time, group.Image, group.HeartbeatRequest, group.Ticket, *group.Effects)
+
+// heartbeat passes a heartbeat to a group, with the group's own settings.
+func (c *Coordinator) heartbeat(
+	name string, handle heartbeatFunc, req group.HeartbeatRequest, done func(group.HeartbeatResponse),
+) {
 	c.with(name, func(e *entry, err error) {
 		if err != nil {
 			done(group.HeartbeatResponse{Err: err})
@@ -125,7 +140,7 @@ func (c *Coordinator) ConsumerHeartbeat(name string, req group.HeartbeatRequest,
 			e.group.Use(c.Own(name, &c.set.Group))
 		}
 		var out group.Effects
-		e.group.ConsumerHeartbeat(c.Now(), c.Cluster.Image(), req, e.ticket(done), &out)
+		handle(e.group, c.Now(), c.Cluster.Image(), req, e.ticket(done), &out)
 		e.applyEffects(&out)
 	})
 }

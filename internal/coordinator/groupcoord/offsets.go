@@ -20,7 +20,7 @@ func (c *Coordinator) Commit(name string, req CommitRequest, done func(error)) {
 			err = e.group.CheckCommit(c.Now(), req.Member, req.MemberEpochs)
 		}
 		if err == nil {
-			err = e.checkNotAbandoned(&req, arrived)
+			err = cmp.Or(e.checkPartitions(req.Member, req.Offsets), e.checkNotAbandoned(&req, arrived))
 		}
 		if err == nil && e.overdue > 0 {
 			err = group.ErrCoordinatorUnavailable
@@ -35,6 +35,16 @@ func (c *Coordinator) Commit(name string, req CommitRequest, done func(error)) {
 		}
 		e.push(&op{set: req.Offsets, done: e.withCommitDeadline(done)})
 	})
+}
+
+// checkPartitions checks that a member may commit each of the offsets.
+func (e *entry) checkPartitions(m group.MemberRef, offsets []Offset) error {
+	for i := range offsets {
+		if err := e.group.CheckPartition(m, offsets[i].Topic, offsets[i].Partition); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // errCommitTimeout is the error of a commit that the store did not confirm in time. It may still be stored.

@@ -67,7 +67,8 @@ func (c *Coordinator) commitPending(ctx context.Context, name string, req TxnCom
 		return err
 	}
 	return c.writePending(ctx, name, func(e *entry) (*pendingWrite, error) {
-		switch err := e.group.CheckTxnCommit(c.Now(), req.Member); {
+		err := cmp.Or(e.group.CheckTxnCommit(c.Now(), req.Member), e.checkPartitions(req.Member, req.Offsets))
+		switch {
 		case err != nil:
 			return nil, err
 		case !e.enlisting[watch]:

@@ -13,18 +13,7 @@ import (
 
 // ShareHeartbeat handles a ShareGroupHeartbeat (KIP-932). done is called once, after any change is stored.
 func (c *Coordinator) ShareHeartbeat(name string, req group.HeartbeatRequest, done func(group.HeartbeatResponse)) {
-	c.with(name, func(e *entry, err error) {
-		if err != nil {
-			done(group.HeartbeatResponse{Err: err})
-			return
-		}
-		if c.Own != nil {
-			e.group.Use(c.Own(name, &c.set.Group))
-		}
-		var out group.Effects
-		e.group.ShareHeartbeat(c.Now(), c.Cluster.Image(), req, e.ticket(done), &out)
-		e.applyEffects(&out)
-	})
+	c.heartbeat(name, (*group.Group).ShareHeartbeat, req, done)
 }
 
 // ChangeShareTopics is group.Group.ChangeShareTopics. It returns once the change is stored.

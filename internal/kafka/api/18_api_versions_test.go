@@ -36,11 +36,11 @@ func advertisedRoutes(b *broker) (n int) {
 // Clients before v4 cannot read a feature whose minimum is 0.
 func TestApiVersionsListsFeatures(t *testing.T) {
 	b := newBroker(t, nil)
-	for version, supported := range map[int16]int{3: 0, 4: 3, 5: 3} {
+	for version, supported := range map[int16]int{3: 0, 4: 4, 5: 4} {
 		resp := do[*kmsg.ApiVersionsResponse](b, apiVersionsRequest(), version)
-		if len(resp.SupportedFeatures) != supported || len(resp.FinalizedFeatures) != 3 ||
+		if len(resp.SupportedFeatures) != supported || len(resp.FinalizedFeatures) != 4 ||
 			resp.FinalizedFeatures[0].MaxVersionLevel != 1 || resp.FinalizedFeatures[1].MaxVersionLevel != 2 ||
-			resp.FinalizedFeatures[2].MaxVersionLevel != 2 {
+			resp.FinalizedFeatures[2].MaxVersionLevel != 1 || resp.FinalizedFeatures[3].MaxVersionLevel != 2 {
 			t.Errorf("version %d: %+v, %+v", version, resp.SupportedFeatures, resp.FinalizedFeatures)
 		}
 	}

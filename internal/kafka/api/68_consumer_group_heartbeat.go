@@ -39,21 +39,29 @@ func (h *groupHandler) consumerGroupHeartbeat(
 
 // checkConsumerHeartbeat performs the checks that do not depend on the group's state.
 func checkConsumerHeartbeat(version int16, req *kmsg.ConsumerGroupHeartbeatRequest) error {
-	switch epoch := req.MemberEpoch; {
-	case req.MemberID == "" && (version >= 1 || epoch > 0 || epoch == leavingEpoch):
+	epoch := req.MemberEpoch
+	if req.MemberID == "" && (version >= 1 || epoch > 0 || epoch == leavingEpoch) {
 		return refuse(kerr.InvalidRequest, "MemberId can't be empty.")
-	case req.Group == "":
+	}
+	if err := checkHeartbeatIDs(req.Group, req.InstanceID, req.RackID, epoch); err != nil || epoch != joiningEpoch {
+		return err
+	}
+	return checkConsumerJoin(req)
+}
+
+// checkHeartbeatIDs validates the fields that the heartbeats of consumer groups and of streams groups share.
+func checkHeartbeatIDs(name string, instance, rack *string, epoch int32) error {
+	switch {
+	case name == "":
 		return refuse(kerr.InvalidRequest, "GroupId can't be empty.")
-	case isEmpty(req.InstanceID):
+	case isEmpty(instance):
 		return refuse(kerr.InvalidRequest, "InstanceId can't be empty.")
-	case isEmpty(req.RackID):
+	case isEmpty(rack):
 		return refuse(kerr.InvalidRequest, "RackId can't be empty.")
 	case epoch < leavingStaticEpoch:
 		return refuse(kerr.InvalidRequest, "MemberEpoch %d is invalid.", epoch)
-	case epoch == leavingStaticEpoch && req.InstanceID == nil:
+	case epoch == leavingStaticEpoch && instance == nil:
 		return refuse(kerr.InvalidRequest, "InstanceId can't be null.")
-	case epoch == joiningEpoch:
-		return checkConsumerJoin(req)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@
 //   - groupHandler: FindCoordinator, and the membership and administration of consumer groups
 //   - offsetHandler: committed offsets, including TxnOffsetCommit
 //   - transactionHandler: producer ids and transactions
+//   - streamsHandler: the membership of streams groups, and their internal topics
 //   - shareGroupHandler: the membership and administration of share groups
 //   - shareFetchHandler: ShareFetch and ShareAcknowledge
 //   - securityHandler: ACLs, quotas, users, SASL and delegation tokens

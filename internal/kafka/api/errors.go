@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/coordinator/streams"
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -101,6 +102,7 @@ var errorCodes = []errorKind{
 	{group.ErrUnsupportedVersion, kerr.UnsupportedVersion, false},
 	{group.ErrMetadataTooLarge, kerr.OffsetMetadataTooLarge, false},
 	{group.ErrUnsupportedMigration, kerr.GroupIDNotFound, false}, // the group uses the other protocol
+	{streams.ErrInvalidTopology, kerr.StreamsInvalidTopology, false},
 	{group.ErrNotCoordinator, kerr.NotCoordinator, true},
 	{group.ErrCoordinatorUnavailable, kerr.CoordinatorNotAvailable, true},
 	{group.ErrLoading, kerr.CoordinatorLoadInProgress, true},

@@ -101,6 +101,10 @@ func (g *fakeGroups) ConsumerHeartbeat(name string, req group.HeartbeatRequest, 
 	})
 }
 
+func (g *fakeGroups) StreamsHeartbeat(name string, req group.HeartbeatRequest, done func(group.HeartbeatResponse)) {
+	g.take(name, req, func(err error) { done(group.HeartbeatResponse{Err: err, Streams: &group.StreamsResponse{}}) })
+}
+
 // fakeOffsets is a fakeGroups as a GroupOffsets.
 type fakeOffsets struct{ *fakeGroups }
 

@@ -9,12 +9,12 @@ type feature struct {
 }
 
 // features lists the supported Kafka features: group.version 1 is the consumer protocol (KIP-848), share.version
-// 2 is share groups with dead-letter topics (KIP-1191), and transaction.version 2 bumps the epoch for every transaction
-// (KIP-890).
+// 2 is share groups with dead-letter topics (KIP-1191), streams.version 1 is streams groups (KIP-1071), and
+// transaction.version 2 bumps the epoch for every transaction (KIP-890).
 func features() []feature {
 	return []feature{
 		{name: "group.version", min: 0, max: 1, level: 1}, {name: "share.version", min: 0, max: 2, level: 2},
-		{name: "transaction.version", min: 0, max: 2, level: 2},
+		{name: "streams.version", min: 0, max: 1, level: 1}, {name: "transaction.version", min: 0, max: 2, level: 2},
 	}
 }
 

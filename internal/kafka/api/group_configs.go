@@ -1,60 +1,15 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/share"
 )
-
-// groupSetting is a setting of a consumer, share or streams group (KIP-848, KIP-932, KIP-1071) with Kafka's default and
-// range. Streams groups do not exist here: their settings are shown and cannot be changed.
-type groupSetting struct {
-	name     string
-	typ      topicconfig.Type
-	value    string
-	min, max int64  // for numbers
-	broker   string // the broker setting that gives the default
-}
-
-func groupSettings() []groupSetting {
-	const i, s, b, l = topicconfig.Int, topicconfig.String, topicconfig.Boolean, topicconfig.List
-	return []groupSetting{
-		{"consumer.assignment.interval.ms", i, "1000", 0, 15000, "group.consumer.assignment.interval.ms"},
-		{"consumer.heartbeat.interval.ms", i, "5000", 5000, 15000, "group.consumer.heartbeat.interval.ms"},
-		{"consumer.session.timeout.ms", i, "45000", 45000, 60000, "group.consumer.session.timeout.ms"},
-		{"errors.deadletterqueue.copy.record.enable", b, "false", 0, 0, ""},
-		{"errors.deadletterqueue.topic.name", s, "", 0, 0, ""},
-		{"share.assignment.interval.ms", i, "1000", 0, 15000, "group.share.assignment.interval.ms"},
-		{"share.auto.offset.reset", s, "latest", 0, 0, ""},
-		{"share.delivery.count.limit", i, "5", 2, 10, "group.share.delivery.count.limit"},
-		{"share.heartbeat.interval.ms", i, "5000", 5000, 15000, "group.share.heartbeat.interval.ms"},
-		{"share.isolation.level", s, "read_uncommitted", 0, 0, ""},
-		{"share.partition.max.record.locks", i, "2000", 100, 4000, "group.share.partition.max.record.locks"},
-		{"share.record.lock.duration.ms", i, "30000", 15000, 60000, "group.share.record.lock.duration.ms"},
-		{"share.renew.acknowledge.enable", b, "true", 0, 0, ""},
-		{"share.session.timeout.ms", i, "45000", 45000, 60000, "group.share.session.timeout.ms"},
-		{"streams.assignment.interval.ms", i, "1000", 0, 15000, "group.streams.assignment.interval.ms"},
-		{"streams.assignor.name", s, "sticky", 0, 0, "group.streams.assignors"},
-		{"streams.heartbeat.interval.ms", i, "5000", 5000, 15000, "group.streams.heartbeat.interval.ms"},
-		{"streams.initial.rebalance.delay.ms", i, "3000", 0, 1<<31 - 1, "group.streams.initial.rebalance.delay.ms"},
-		{"streams.num.standby.replicas", i, "0", 0, 2, "group.streams.num.standby.replicas"},
-		{"streams.rack.aware.assignment.tags", l, "", 0, 0, "group.streams.rack.aware.assignment.tags"},
-		{"streams.session.timeout.ms", i, "45000", 45000, 60000, "group.streams.session.timeout.ms"},
-	}
-}
-
-// changeable reports whether the setting can be changed.
-func (s *groupSetting) changeable() bool { return !strings.HasPrefix(s.name, "streams.") }
-
-// ignoredGroupSetting is validated and stored, so that tools which set it work.
-const ignoredGroupSetting = "share.assignment.interval.ms"
 
 // maxGroupName bounds the name of a group with settings, in bytes: every broker holds it in memory.
 const maxGroupName = 1024
@@ -78,7 +33,6 @@ func (h *configHandler) groupConfigs(group string) (configs, error) {
 	var list configs
 	for _, s := range groupSettings() {
 		r := newConfig(s.name, s.typ, s.value, kmsg.ConfigSourceDefaultConfig, "")
-		r.ReadOnly = !s.changeable()
 		if v, ok := own[s.name]; ok {
 			r.Value, r.Source = &v, kmsg.ConfigSourceGroupConfig
 			r.IsDefault = false
@@ -128,7 +82,7 @@ func (h *configHandler) changeGroupConfigs(ctx context.Context, change *configCh
 				continue
 			}
 			if s.op != kmsg.IncrementalAlterConfigOpSet {
-				return refuse(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", s.op, s.name)
+				return refuse(kerr.InvalidConfig, "Can't %s to key %s: set its whole value.", s.op, s.name)
 			}
 			canonical, err := parseGroupConfig(s.name, *s.value, h.brokerSettings)
 			if err != nil {
@@ -136,7 +90,7 @@ func (h *configHandler) changeGroupConfigs(ctx context.Context, change *configCh
 			}
 			wanted[s.name] = canonical
 		}
-		return nil
+		return h.checkStreamsTimeouts(wanted)
 	})
 	for _, s := range change.settings {
 		if err == nil && s.name == ignoredGroupSetting && s.op == kmsg.IncrementalAlterConfigOpSet {
@@ -147,59 +101,19 @@ func (h *configHandler) changeGroupConfigs(ctx context.Context, change *configCh
 	return err
 }
 
-func parseGroupConfig(name, value string, broker []BrokerSetting) (string, error) {
+// checkStreamsTimeouts refuses a group's settings if its members would expire between two heartbeats.
+func (h *configHandler) checkStreamsTimeouts(own map[string]string) error {
+	const heartbeat, session = "streams.heartbeat.interval.ms", "streams.session.timeout.ms"
+
+	ms := map[string]int{}
 	for _, s := range groupSettings() {
-		if s.name != name {
-			continue
+		if s.name == heartbeat || s.name == session {
+			ms[s.name], _ = strconv.Atoi(cmp.Or(own[s.name], *h.groupDefault(&s).Value)) // both are validated
 		}
-		text, err := s.parse(strings.TrimSpace(value), broker)
-		if err == nil && !s.changeable() {
-			err = refuse(kerr.InvalidRequest, "There are no streams groups in this version: %s cannot be set.", name)
-		}
-		return text, err
 	}
-	return "", refuse(kerr.InvalidConfig, "Unknown group config name: %s", name)
-}
 
-// parse validates a value and returns its canonical form.
-func (s *groupSetting) parse(text string, broker []BrokerSetting) (string, error) {
-	invalid := func(why any) (string, error) {
-		return "", refuse(kerr.InvalidConfig, "Invalid value %s for configuration %s: %v", text, s.name, why)
+	if ms[heartbeat] >= ms[session] {
+		return refuse(kerr.InvalidConfig, "%s (%d) must be below %s (%d).", heartbeat, ms[heartbeat], session, ms[session])
 	}
-	switch {
-	case s.typ == topicconfig.Int:
-		n, err := strconv.ParseInt(text, 10, 32)
-		if err != nil {
-			return invalid("Not a number of type INT")
-		}
-		if low, high := s.bound("min", s.min, broker), s.bound("max", s.max, broker); n < low || n > high {
-			return "", refuse(kerr.InvalidConfig, "%s must be in the range %d to %d inclusive.", s.name, low, high)
-		}
-		return strconv.FormatInt(n, 10), nil
-	case s.typ == topicconfig.Boolean:
-		if !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") {
-			return invalid("Expected value to be either true or false")
-		}
-		return strings.ToLower(text), nil
-	case s.name == "share.isolation.level" && text != "read_committed" && text != "read_uncommitted":
-		return invalid("String must be one of: read_committed, read_uncommitted")
-	case s.name == "share.auto.offset.reset" && share.Reset(text).Check() != nil:
-		return invalid(share.Reset(text).Check())
-	case s.name == share.DeadLetterSetting && strings.HasPrefix(text, "__"):
-		return "", refuse(kerr.InvalidConfig, "%s: DLQ topic name must not start with '__'", s.name)
-	case s.name == share.DeadLetterSetting && text != "" && checkTopicName(text) != nil:
-		return invalid(checkTopicName(text))
-	}
-	return text, nil
-}
-
-// bound returns the broker's setting for the "min" or "max" of a share group's setting, if it has one.
-func (s *groupSetting) bound(kind string, fallback int64, broker []BrokerSetting) int64 {
-	name := "group.share." + kind + "." + strings.TrimPrefix(s.name, "share.")
-	for _, b := range broker {
-		if n, err := strconv.ParseInt(b.Value, 10, 32); b.Name == name && err == nil {
-			return n
-		}
-	}
-	return fallback
+	return nil
 }

@@ -103,7 +103,7 @@ func eachInParallel(names []string, do func(i int, name string)) {
 // checkMemberSize rejects a member whose stored metadata would exceed the limit in bytes.
 func checkMemberSize(size, limit int) error {
 	if size > limit {
-		return refuse(kerr.InvalidRequest, "a member's protocols and subscription may have %d bytes, not %d",
+		return refuse(kerr.InvalidRequest, "a member's protocols, subscription or topology may have %d bytes, not %d",
 			limit, size)
 	}
 	return nil

@@ -17,6 +17,7 @@ type handlers struct {
 	groups      *groupHandler
 	offsets     *offsetHandler
 	txns        *transactionHandler
+	streams     *streamsHandler
 	shareGroups *shareGroupHandler
 	shareFetch  *shareFetchHandler
 	security    *securityHandler
@@ -35,6 +36,7 @@ func newHandlers(d *Deps, s *Settings, shared *collaborators) *handlers {
 		groups:      newGroupHandler(d, s, shared),
 		offsets:     newOffsetHandler(d, s, shared),
 		txns:        newTransactionHandler(d, shared),
+		streams:     newStreamsHandler(d, s, shared),
 		shareGroups: newShareGroupHandler(d, s, shared),
 		shareFetch:  newShareFetchHandler(d, s, shared),
 		security:    newSecurityHandler(d, shared),

@@ -21,6 +21,8 @@ type Groups interface {
 	Leave(name string, members []group.LeavingMember, done func([]group.LeftMember, error))
 	// ConsumerHeartbeat handles ConsumerGroupHeartbeat (KIP-848). It calls done when its changes are stored.
 	ConsumerHeartbeat(name string, req group.HeartbeatRequest, done func(group.HeartbeatResponse))
+	// StreamsHeartbeat does the same for StreamsGroupHeartbeat (KIP-1071).
+	StreamsHeartbeat(name string, req group.HeartbeatRequest, done func(group.HeartbeatResponse))
 }
 
 // GroupOffsets stores committed offsets. The contract of Groups applies.

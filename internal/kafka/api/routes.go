@@ -100,6 +100,7 @@ func newRoutes(h *handlers, d *requestDecoder) routes {
 	}
 	table = append(table, adminRoutes(h, d)...)
 	table = append(table, shareRoutes(h, d)...)
+	table = append(table, streamsRoutes(h, d)...)
 	byKey := make(routes, len(table))
 	for i := range table {
 		byKey[table[i].key] = &table[i]

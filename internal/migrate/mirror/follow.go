@@ -40,6 +40,7 @@ func newFollowers(m *Move) *followers {
 	add("log starts", often, m.clusters.followStarts)
 	add("settings", m.o.Refresh, (&settingsFollower{m.clusters, m.notices, map[string]map[string]string{}}).follow)
 	add("commits", often, (&groupFollower{m.clusters, map[commitKey]int64{}}).follow)
+	add("group settings", m.o.Refresh, (&streamsFollower{m.clusters, m.notices, map[groupSetting]string{}}).follow)
 	if m.o.ACLs {
 		add("ACLs", m.o.Refresh, (&aclFollower{clusters: m.clusters}).follow)
 	}

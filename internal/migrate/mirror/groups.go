@@ -22,6 +22,7 @@ type Group struct {
 	Behind int64 `json:"behind"`
 	Ahead  int64 `json:"ahead"`
 
+	streams bool // its type at the source
 	commits []commit
 }
 
@@ -60,6 +61,7 @@ func (cs clusters) readGroups(ctx context.Context, topics []topic) ([]Group, err
 	for _, g := range from {
 		other, exists := atTarget[g.Name]
 		one := Group{Name: g.Name, ActiveAtSource: g.Active(), ActiveAtTarget: exists && other.Active()}
+		one.streams = g.Type == "streams"
 		for _, o := range g.Commits() {
 			if t := selected[o.Topic]; t != nil && int(o.Partition) < len(t.parts) {
 				one.add(t, o, other.Offsets)

@@ -174,11 +174,13 @@ func (p *Plan) addGroups(ctx context.Context, m *Move) {
 	}
 	listed, _ := m.o.From.Admin.ListGroups(ctx) // it has just succeeded
 	for _, g := range listed.Sorted() {
-		switch g.GroupType {
-		case "share":
+		if g.GroupType == "share" {
 			add(&p.NotMoved, "the positions of share group %s", g.Group)
-		case "streams":
-			p.Notef("group %s keeps its commits, but needs group.protocol=classic at the target", g.Group)
+		}
+	}
+	for _, g := range p.Groups {
+		if g.streams {
+			p.addStreamsGroup(ctx, m, g.Name)
 		}
 	}
 	add(&p.NotMoved, "producer ids and open transactions: producers must stop for the cutover, and start anew")

@@ -133,7 +133,7 @@ func (q *request) findGroups(topic string) (listed kadm.ListedGroups, names []st
 
 // summarizeGroups keeps the order of the names. With an error, groups or their lag are missing.
 func (q *request) summarizeGroups(names []string, topic string) ([]groupSummary, error) {
-	described, err := groups.Describe(q.ctx, q.admin, names)
+	described, err := groups.Describe(q.ctx, q.kafka, names)
 	err = cmp.Or(err, q.addOffsets(described))
 	list := []groupSummary{}
 	for _, name := range names {
@@ -207,23 +207,24 @@ func (q *request) addOffsets(described []groups.Description) error {
 }
 
 type groupDetail struct {
-	Group    groupSummary    `json:"group"`
-	Assignor string          `json:"assignment_strategy"`
-	Share    *shareTotals    `json:"share,omitempty" doc:"Only for a share group."`
-	Members  []groups.Member `json:"members"`
-	Offsets  []groups.Offset `json:"offsets"`
-	Paging   paging          `json:"paging"`
-	Warning  string          `json:"warning,omitempty"`
+	Group    groupSummary        `json:"group"`
+	Assignor string              `json:"assignment_strategy"`
+	Share    *shareTotals        `json:"share,omitempty" doc:"Only for a share group."`
+	Streams  *groups.Application `json:"streams,omitempty" doc:"Only for a streams group."`
+	Members  []groups.Member     `json:"members"`
+	Offsets  []groups.Offset     `json:"offsets"`
+	Paging   paging              `json:"paging"`
+	Warning  string              `json:"warning,omitempty"`
 }
 
 func getGroup(q *request) (*groupDetail, error) {
-	found, err := groups.Describe(q.ctx, q.admin, []string{groupName(q.http)})
+	found, err := groups.Describe(q.ctx, q.kafka, []string{groupName(q.http)})
 	if _, err := only(found, err); err != nil {
 		return nil, err
 	}
 	err = q.addOffsets(found)
 	d := &groupDetail{Group: summarizeGroup(found[0]), Assignor: found[0].Assignor, Members: found[0].Members,
-		Share: sumShare(found[0]), Warning: q.warning(err)}
+		Share: sumShare(found[0]), Streams: found[0].Streams, Warning: q.warning(err)}
 	d.Offsets, d.Paging, err = sortedPage(q, found[0].Offsets, columns[groups.Offset]{
 		"name":      func(o groups.Offset) sortKey { return byText(o.Topic) },
 		"client":    func(o groups.Offset) sortKey { return byText(o.ClientID) },

@@ -82,7 +82,7 @@ func (q *request) measureLag(key lagKey) (lag *int64, err error) {
 	}
 
 	_, err = q.survey(key.caller, survey{measure: func(q *request) (figures, error) {
-		found, err := groups.Describe(q.ctx, q.admin, []string{key.group})
+		found, err := groups.Describe(q.ctx, q.kafka, []string{key.group})
 		if _, err := only(found, err); err != nil {
 			return nil, err
 		}

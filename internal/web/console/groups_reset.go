@@ -65,7 +65,7 @@ func resetOffsets(q *request, r resetRequest) (*resetResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := groups.Reset(q.ctx, q.admin, []string{groupName(q.http)}, o)
+	offsets, err := groups.Reset(q.ctx, q.kafka, []string{groupName(q.http)}, o)
 	if err != nil && !errors.As(err, new(*kerr.Error)) && !errors.As(err, new(net.Error)) &&
 		!errors.As(err, new(*kadm.ShardErrors)) {
 		// Reset itself refused, for instance because the group has members.

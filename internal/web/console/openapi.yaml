@@ -207,6 +207,7 @@ components:
         offsets: {items: {$ref: '#/components/schemas/GroupsOffset'}, type: array}
         paging: {$ref: '#/components/schemas/Paging'}
         share: {allOf: [{$ref: '#/components/schemas/ShareTotals'}], description: Only for a share group.}
+        streams: {allOf: [{$ref: '#/components/schemas/GroupsApplication'}], description: Only for a streams group.}
         warning: {type: string}
       type: object
     GroupList:
@@ -225,6 +226,12 @@ components:
         topics: {items: {type: string}, type: array}
         type: {type: string}
       type: object
+    GroupsApplication:
+      properties:
+        internal_topics: {items: {type: string}, type: array}
+        problem: {description: Why the group is NotReady., type: string}
+        source_topics: {items: {type: string}, type: array}
+      type: object
     GroupsMember:
       properties:
         assignment: {additionalProperties: {items: {type: integer}, type: array}, nullable: true, type: object}
@@ -233,6 +240,7 @@ components:
         epoch: {nullable: true, type: integer}
         group_instance_id: {type: string}
         host: {type: string}
+        streams: {$ref: '#/components/schemas/GroupsThread'}
         target_assignment: {additionalProperties: {items: {type: integer}, type: array}, nullable: true, type: object}
       type: object
     GroupsNewOffset:
@@ -264,6 +272,13 @@ components:
         done: {type: string}
         error: {type: string}
         group: {type: string}
+      type: object
+    GroupsThread:
+      properties:
+        active_tasks: {additionalProperties: {items: {type: integer}, type: array}, nullable: true, type: object}
+        endpoint: {type: string}
+        process_id: {type: string}
+        standby_tasks: {additionalProperties: {items: {type: integer}, type: array}, nullable: true, type: object}
       type: object
     HistorywireHistory:
       properties:

@@ -17,6 +17,7 @@ import org.apache.kafka.streams.state.KeyValueStore;
 /**
  * Counts words: lines in, a running count of each word out, through a repartition topic and a store with a changelog.
  * {@code java WordCount HOST:PORT APPLICATION STATE_FOLDER INPUT_TOPIC OUTPUT_TOPIC}; prints its states and ends on SIGTERM.
+ * A system property {@code streams.NAME} sets the setting NAME.
  */
 public final class WordCount {
     private WordCount() {
@@ -27,7 +28,10 @@ public final class WordCount {
     }
 
     static void run(StreamsBuilder topology, Properties settings) throws InterruptedException {
-        KafkaStreams streams = new KafkaStreams(topology.build(), settings);
+        run(new KafkaStreams(topology.build(), settings));
+    }
+
+    static void run(KafkaStreams streams) throws InterruptedException {
         CountDownLatch ended = new CountDownLatch(1);
         streams.setStateListener((now, before) -> {
             System.out.println("state " + now);
@@ -40,7 +44,7 @@ public final class WordCount {
         ended.await();
     }
 
-    private static StreamsBuilder topology(String input, String output) {
+    static StreamsBuilder topology(String input, String output) {
         StreamsBuilder builder = new StreamsBuilder();
         builder.stream(input, Consumed.with(Serdes.String(), Serdes.String()))
             .flatMapValues(line -> Arrays.asList(line.split(" ")))
@@ -63,9 +67,14 @@ public final class WordCount {
         p.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 100);
         p.put(StreamsConfig.REPARTITION_PURGE_INTERVAL_MS_CONFIG, 100);
         p.put(StreamsConfig.consumerPrefix(ConsumerConfig.AUTO_OFFSET_RESET_CONFIG), "earliest");
-        // An instance that is closed stays a member until its session ends: the next one waits for that.
-        p.put(StreamsConfig.consumerPrefix(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG), 6000);
-        p.put(StreamsConfig.consumerPrefix(ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG), 500);
+        System.getProperties().stringPropertyNames().stream()
+            .filter(name -> name.startsWith("streams."))
+            .forEach(name -> p.put(name.substring("streams.".length()), System.getProperty(name)));
+        if (!p.containsKey(StreamsConfig.GROUP_PROTOCOL_CONFIG)) {
+            // An instance that is closed stays a member until its session ends: the next one waits for that.
+            p.put(StreamsConfig.consumerPrefix(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG), 6000);
+            p.put(StreamsConfig.consumerPrefix(ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG), 500);
+        }
         return p;
     }
 }

@@ -243,6 +243,9 @@ func (b *Broker) serve(ctx context.Context) error {
 		}
 	}
 	b.auth.followUsers(ctx, b.ports.useSASL())
+	if err := p.declareTopics(ctx); err != nil {
+		return err
+	}
 	if err := p.join(ctx); err != nil {
 		return err
 	}

@@ -81,6 +81,7 @@ type parts struct {
 	tableAhead  atomic.Bool // see restoreSettings
 	live        *live.Tables
 
+	declaring    atomic.Bool // declared topics or their tables are still to be created
 	alwaysServed atomic.Bool // hasAlwaysServed has returned true
 }
 

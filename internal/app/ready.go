@@ -64,6 +64,9 @@ func (h health) notes() []string {
 	if p == nil {
 		return list
 	}
+	if p.declaring.Load() {
+		list = append(list, "declared topics or their tables are not created yet: see the log")
+	}
 	if down := p.localStore.Unavailable(); len(down) > 0 && h.cfg.Messages.Cluster {
 		list = append(list, "Redis shards are unavailable, and so are their partitions: "+strings.Join(down, ", "))
 	}

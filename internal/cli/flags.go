@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/location"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -113,11 +113,11 @@ func parseTopicConfigs(flags []string, warn func(string)) (map[string]*string, e
 		if strings.Contains(text, "=") {
 			return nil, fmt.Errorf("--config %s: repeat --config for each setting", flag)
 		}
-		value, err := topics.ParseSetting(name, text)
+		value, err := topicconfig.ParseSetting(name, text)
 		if err != nil {
 			return nil, fmt.Errorf("--config %w", err)
 		}
-		if warning := topics.SettingWarning(name, text); warning != "" {
+		if warning := topicconfig.SettingWarning(name, text); warning != "" {
 			warn(warning)
 		}
 		given.add("--config "+name, value)

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
 func TestEveryNumberAndDurationFlagUsesTheCommonParsers(t *testing.T) {
@@ -39,7 +39,7 @@ func TestTopicConfigsTakeUnits(t *testing.T) {
 		{"message.timestamp.type", "CreateTime", "CreateTime"},
 		{"retention.ms", "\u200b3\u00a0days ", "259200000"}, {"cleanup.policy", "[Compact; delete]", "compact,delete"},
 	} {
-		if got, err := topics.ParseSetting(c[0], c[1]); err != nil || got != c[2] {
+		if got, err := topicconfig.ParseSetting(c[0], c[1]); err != nil || got != c[2] {
 			t.Errorf("%s=%s: got %s, %v, want %s", c[0], c[1], got, err, c[2])
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
@@ -20,7 +21,7 @@ func (f *topicsFlags) withTable(configs map[string]*string) (map[string]*string,
 	if f.table == "" {
 		return configs, nil
 	}
-	needed, err := topics.TableSettings(f.table)
+	needed, err := topicconfig.TableSettings(f.table)
 	if err != nil {
 		return nil, fmt.Errorf("--table: %w", err)
 	}
@@ -41,7 +42,7 @@ func (f *topicsFlags) withTable(configs map[string]*string) (map[string]*string,
 // warnOfMissingTables warns about each changed topic that got a setting for a table, but has no table.
 func (f *topicsFlags) warnOfMissingTables(ctx context.Context, admin *kadm.Client, changed []topics.Result,
 	configs map[string]*string, stderr io.Writer) {
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(configs)), topics.IsTableSetting) {
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(configs)), topicconfig.IsTableSetting) {
 		return
 	}
 	for _, result := range changed {

@@ -33,6 +33,7 @@ type Config struct {
 	Log          Log
 	Metrics      Metrics
 	Topics       []TopicPattern // in matching order
+	Declared     Declared
 
 	SchemaRegistry SchemaRegistry
 }

@@ -131,7 +131,8 @@ func document(t *testing.T) string {
 		}
 	}
 	out.WriteString("\n## Topic patterns\n`korvet.topics` is an ordered list. " +
-		"Each field comes from the first matching pattern that sets it.\n\n| field | meaning |\n|---|---|\n")
+		"Each field comes from the first matching pattern that sets it. " +
+		"A pattern only gives defaults: to create a topic, [declare it](declared-topics.md).\n\n| field | meaning |\n|---|---|\n")
 	for _, field := range topicFields {
 		fmt.Fprintf(&out, "| `korvet.topics[n].%s` | %s |\n", field.name, field.doc)
 	}

@@ -14,7 +14,7 @@ const originEphemeral = "from --ephemeral"
 
 // namesStorage matches the settings that lead to a Redis, a store or a catalog, or that log in there.
 var namesStorage = regexp.MustCompile(`^korvet\.(peer|redis\.|storage\.local\.redis\.|storage\.worker\.spill\.directory|` +
-	`storage\.remote\.(path$|use-data-dir|s3\.|catalog\.(type|uri|properties|vended)))`)
+	`storage\.remote\.(path$|use-data-dir|s3\.|hdfs\.|catalog\.(type|uri|properties|vended)))`)
 
 // namesAddress matches the settings that would open a listener to the network, or send its clients to another broker.
 var namesAddress = regexp.MustCompile(`^korvet\.(http|broker)\.(listeners\[\d+\]\.)?(host|advertised-(host|port))$`)

@@ -76,11 +76,13 @@ func Load(sources Sources) (*Config, *Values, error) {
 	sources.warn(entries)
 	problems = append(problems, unreadable...)
 	chosen := map[string]entry{}
-	var topics, listeners []entry
+	var topics, declared, listeners []entry
 	for _, e := range entries {
 		switch row := find(e.name); {
 		case topicSetting.MatchString(e.name):
 			topics = append(topics, e)
+		case declaredSetting.MatchString(e.name):
+			declared = append(declared, e)
 		case listenerSetting.MatchString(e.name):
 			listeners = append(listeners, e)
 		case row == nil:
@@ -103,6 +105,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 	var wrong Problems
 	c.Topics, wrong = topicPatterns(topics, values)
 	problems = append(problems, wrong...)
+	problems = append(problems, c.declareTopics(chosen[DeclaredSetting], declared, values)...)
 	problems = append(problems, c.addListeners(listeners, values)...)
 	c.derive(chosen, values)
 	problems = append(problems, c.derivePeers(chosen, values)...)

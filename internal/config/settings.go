@@ -12,6 +12,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows := []setting{
 		{name: "korvet.namespace", def: "korvet", field: func(c *Config) any { return &c.Namespace }, check: namespace,
 			doc: "Prefix of every Redis key."},
+		declaredRow(),
 	}
 	rows = append(rows, memorySettings()...)
 	rows = append(rows, brokerSettings()...)
@@ -33,6 +34,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, schemaRegistrySettings()...)
 	rows = append(rows, compressionSettings()...)
 	rows = append(rows, remoteSettings()...)
+	rows = append(rows, hdfsSettings()...)
 	rows = append(rows, overflowSettings()...)
 	rows = append(rows, sharedSettings()...)
 	rows = append(rows, upkeepSettings()...)

@@ -15,12 +15,13 @@ const ColumnPrefixSetting = "korvet.storage.remote.iceberg.column-prefix"
 
 // Remote holds the settings of the remote tier.
 type Remote struct {
-	Path          string // a file, s3, gs, abfs or abfss URL; empty disables the tier
+	Path          string // a file, s3, gs, abfs, abfss or hdfs URL; empty disables the tier
 	UseDataDir    bool   // see Config.MayTierInDataDir
 	InDataDir     bool   // Path was set by Config.TierInDataDir
 	Overflow      string // auto, true or false; see Config.Overflows
 	LogPartitions int32  // of __remote_log_metadata
 	S3            S3
+	HDFS          HDFS
 	RowGroupSize  Bytes  // before encoding
 	FileSize      Bytes  // approximate size of a data file
 	BloomFilter   bool   // on keys
@@ -73,7 +74,7 @@ func remoteSettings() []setting {
 	return []setting{
 		{name: remotePathName, field: func(c *Config) any { return &of(c).Path }, check: remotePath,
 			doc: "Location of the [remote tier](../guides/tiered-storage.md#object-stores): `file:///directory`, " +
-				"`s3://bucket/prefix`, `gs://bucket/prefix` or " +
+				"`s3://bucket/prefix`, `gs://bucket/prefix`, `hdfs://nameservice/directory` or " +
 				"`abfs://container@account.dfs.core.windows.net/prefix`. " +
 				"It must be the same on every broker and worker. Without it, tiered storage needs the child Redis."},
 		{name: group + "s3.region", field: func(c *Config) any { return &of(c).S3.Region },
@@ -180,7 +181,7 @@ func remotePath(v any) string {
 		return ""
 	}
 	const form = "must be file:///directory, s3://bucket/prefix, " +
-		"gs://bucket/prefix or abfs://container@account.dfs.core.windows.net/prefix"
+		"gs://bucket/prefix, hdfs://nameservice/directory or abfs://container@account.dfs.core.windows.net/prefix"
 	u, err := url.Parse(text)
 	switch {
 	case err != nil:
@@ -200,7 +201,11 @@ func remotePath(v any) string {
 		return "must name a bucket: " + u.Scheme + "://bucket/prefix"
 	case u.Scheme == "s3" && u.Port() != "":
 		return "must name a bucket: the server belongs in korvet.storage.remote.s3.endpoint"
-	case u.Scheme != "file" && u.Scheme != "s3" && u.Scheme != "gs":
+	case u.Scheme == "hdfs" && (u.Hostname() == "" || strings.ContainsAny(u.Host, ",;") || strings.Trim(u.Path, "/") == ""):
+		return "must name a name service or one name node, and a directory: hdfs://nameservice/directory or hdfs://host:8020/directory"
+	case u.Scheme == "hdfs" && strings.Contains(u.Path, ":"):
+		return "must not have a colon in the directory, which HDFS forbids"
+	case u.Scheme != "file" && u.Scheme != "s3" && u.Scheme != "gs" && u.Scheme != "hdfs":
 		return form
 	}
 	prefix := strings.Trim(u.Path, "/")

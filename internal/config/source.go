@@ -115,8 +115,8 @@ func parseEnv(env []string) []entry {
 			continue
 		}
 		e := entry{
-			name: cmp.Or(names[name], listenerSettingOf(name)), shown: name, text: text, origin: "environment",
-			env: true,
+			name:  cmp.Or(names[name], listenerSettingOf(name), declaredSettingOf(name)),
+			shown: name, text: text, origin: "environment", env: true,
 		}
 		if m := topicEnv.FindStringSubmatch(name); m != nil {
 			e.name = fmt.Sprintf("korvet.topics[%s].%s", m[1], strings.ToLower(strings.ReplaceAll(m[2], "_", "-")))

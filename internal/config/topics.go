@@ -36,11 +36,7 @@ var topicFields = []topicField{
 		}},
 	{name: "partitions", doc: "Default partition count of matching topics.",
 		set: func(p *TopicPattern, text string) error {
-			n, err := units.ParseInt(text, 32)
-			if err == nil && (n < 1 || n > 10_000) {
-				err = errors.New("must be 1 to 10000")
-			}
-			partitions := int32(n)
+			partitions, err := parsePartitions(text)
 			p.Partitions = &partitions
 			return err
 		}},
@@ -91,6 +87,14 @@ var topicFields = []topicField{
 			p.put("remote.storage.iceberg.value.format", text)
 			return nil
 		}},
+}
+
+func parsePartitions(text string) (int32, error) {
+	n, err := units.ParseInt(text, 32)
+	if err == nil && (n < 1 || n > 10_000) {
+		err = errors.New("must be 1 to 10000")
+	}
+	return int32(n), err
 }
 
 // patternWord sets a topic setting to one of the words that check accepts, given in any case.

@@ -70,7 +70,12 @@ func (c *Config) Validate() Problems {
 		add(noTier && p.Configs["remote.storage.enable"] == "true",
 			fmt.Sprintf("%s[%d].remote-storage-enabled", topicsName, n), true, "needs korvet.storage.remote.path")
 	}
+	for _, t := range c.Declared.Topics {
+		add(noTier && t.Configs["remote.storage.enable"] == "true", DeclaredSetting, t.Name,
+			"has a table, which needs korvet.storage.remote.path")
+	}
 	r.validateEncryption(add)
+	r.validateHDFS(add)
 	c.validateListeners(add)
 	c.validateSecurity(add)
 	c.ACL.validate(add)

@@ -57,11 +57,15 @@ func (e entry) warning() string {
 	if m := topicSetting.FindStringSubmatch(e.name); m != nil {
 		return patternWarning(m[2], e.text)
 	}
+	if m := declaredSetting.FindStringSubmatch(e.name); m != nil {
+		return declaredWarning(m[2], e.text)
+	}
 	row := rowOf(e.name)
 	if row == nil || row.problemWith(row.normalize(e.text)) != "" {
 		return "" // Load reports it
 	}
 	switch text := row.normalize(e.text); {
+	case e.name == DeclaredSetting: // Padding is dropped.
 	case e.name == superUsersName:
 		for _, principal := range units.SplitPrincipals(text) {
 			if warning := units.PrincipalWarning(principal); warning != "" {

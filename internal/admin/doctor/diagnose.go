@@ -60,6 +60,7 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.opened(openRedis, d.messageSizes),
 		d.disk,
 		d.connected(d.overflow),
+		d.connected(d.declaredTopics),
 		d.store,
 		d.missingStore,
 		d.opened(openRedis, d.capacity),

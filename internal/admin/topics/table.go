@@ -3,7 +3,6 @@ package topics
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
@@ -11,20 +10,7 @@ import (
 const (
 	tieringSetting = "remote.storage.enable"
 	tablePrefix    = "remote.storage.iceberg."
-	formatSetting  = tablePrefix + "value.format"
-	unwrapSetting  = tablePrefix + "value.unwrap"
 )
-
-// TableSettings returns the topic settings that give a topic a table of one kind.
-func TableSettings(kind string) (map[string]string, error) {
-	switch kind {
-	case "json", "schema", "raw":
-		return map[string]string{tieringSetting: "true", formatSetting: kind, unwrapSetting: "none"}, nil
-	case "debezium", topicconfig.FlattenedUnwrap: // change events are recognized in any encoding
-		return map[string]string{tieringSetting: "true", unwrapSetting: kind}, nil
-	}
-	return nil, fmt.Errorf("the kind of table must be json, schema, debezium, debezium-flat or raw, not %q", kind)
-}
 
 // TableKind returns the kind of table that a topic's settings amount to.
 func TableKind(c *topicconfig.Effective) string {
@@ -41,16 +27,13 @@ func TableKind(c *topicconfig.Effective) string {
 	return "json"
 }
 
-// IsTableSetting reports whether a topic setting applies only to the topic's table.
-func IsTableSetting(name string) bool { return strings.HasPrefix(name, tablePrefix) }
-
 // TableWarning says so if a topic has a setting for a table, but no table. It returns "" otherwise.
 func TableWarning(settings []Setting) string {
 	var unused string
 	for _, s := range settings {
 		// The target lag is set when a topic becomes tiered, and stays when that ends.
 		chosen := s.Source == "topic" && s.Name != tablePrefix+"target.lag.ms"
-		if chosen && IsTableSetting(s.Name) {
+		if chosen && topicconfig.IsTableSetting(s.Name) {
 			unused = s.Name
 		}
 	}

@@ -157,7 +157,7 @@ func (h *metadataHandler) autoCreate(c *call, name string) (*metadata.Topic, err
 	plan, err := h.editor.planTopic(c.ctx, name, -1, nil)
 	if err == nil {
 		var t *metadata.Topic
-		t, err = h.editor.createTopic(c, plan)
+		t, err = h.editor.createTopic(c.ctx, c.log(), plan)
 		if err == nil {
 			c.log().Info("created a topic on demand", "topic", t.Name, "partitions", t.Partitions)
 			return t, nil

@@ -86,7 +86,7 @@ func (h *topicHandler) createOne(
 	}
 	created := &metadata.Topic{Name: plan.name, Partitions: plan.partitions, Configs: plan.configs}
 	if !validateOnly {
-		created, err = h.editor.createTopic(c, plan)
+		created, err = h.editor.createTopic(c.ctx, c.log(), plan)
 		if err != nil {
 			return createTopicFailed(t.Topic, err)
 		}

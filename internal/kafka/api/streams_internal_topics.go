@@ -58,6 +58,6 @@ func (h *streamsHandler) createInternal(c *call, topic *streams.InternalTopic) e
 	if err != nil {
 		return err
 	}
-	_, err = h.editor.createTopic(c, plan)
+	_, err = h.editor.createTopic(c.ctx, c.log(), plan)
 	return err
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -69,14 +70,14 @@ func (e *topicEditor) planTopic(
 }
 
 // createTopic commits a plan.
-func (e *topicEditor) createTopic(c *call, p *topicPlan) (*metadata.Topic, error) {
-	t, err := e.topics.Create(c.ctx, p.name, p.partitions, p.configs)
+func (e *topicEditor) createTopic(ctx context.Context, log *slog.Logger, p *topicPlan) (*metadata.Topic, error) {
+	t, err := e.topics.Create(ctx, p.name, p.partitions, p.configs)
 	if err != nil {
 		return nil, err
 	}
 	effective := e.schema.Effective(t.Name, t.Configs)
 	if have := 1 + e.replicas(); effective.MinInsyncReplicas > have {
-		c.log().Warn("min.insync.replicas counts only as far as Redis has replicas",
+		log.Warn("min.insync.replicas counts only as far as Redis has replicas",
 			"topic", t.Name, "set", effective.MinInsyncReplicas, "counts", have)
 	}
 	return t, nil

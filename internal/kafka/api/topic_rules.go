@@ -1,48 +1,23 @@
 package api
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
-
-// maxTopicName is the longest topic name, in characters.
-const maxTopicName = 249
 
 // clusterMetadataTopic is the name of KRaft's own log, which no client may create.
 const clusterMetadataTopic = "__cluster_metadata"
 
 // checkTopicName applies Kafka's rules for topic names.
 func checkTopicName(name string) error {
-	invalid := func(why string) error {
-		return refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", why)
-	}
-	switch {
-	case name == "":
-		return invalid("the empty string is not allowed")
-	case name == "." || name == "..":
-		return invalid("'.' or '..' is not allowed")
-	case len(name) > maxTopicName:
-		return invalid(fmt.Sprintf("the length of '%.20s...' is longer than the max allowed length %d",
-			name, maxTopicName))
-	}
-	for i := range len(name) {
-		if !isTopicChar(name[i]) {
-			return invalid(fmt.Sprintf("'%s' contains one or more characters other than ASCII alphanumerics, "+
-				"'.', '_' and '-'", name))
-		}
+	if err := topicconfig.CheckName(name); err != nil {
+		return refuse(kerr.InvalidTopicException, "Topic name is invalid: %v", err)
 	}
 	return nil
-}
-
-func isTopicChar(c byte) bool {
-	lower := c >= 'a' && c <= 'z'
-	upper := c >= 'A' && c <= 'Z'
-	digit := c >= '0' && c <= '9'
-	return lower || upper || digit || c == '.' || c == '_' || c == '-'
 }
 
 // checkCollision rejects a name that differs from an existing topic's only in '.' and '_', which Kafka's metric names

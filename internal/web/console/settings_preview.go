@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/health/inspect"
@@ -25,12 +24,12 @@ func parseConfigs(typed map[string]*string) (configs map[string]*string, warning
 			configs[name] = nil
 			continue
 		}
-		value, err := topics.ParseSetting(name, *text)
+		value, err := topicconfig.ParseSetting(name, *text)
 		if err != nil {
 			return nil, nil, invalid("%v", err)
 		}
 		configs[name] = &value
-		if warning := topics.SettingWarning(name, *text); warning != "" {
+		if warning := topicconfig.SettingWarning(name, *text); warning != "" {
 			warnings = append(warnings, warning)
 		}
 	}

@@ -13,7 +13,7 @@ func TestFormOffersOnlyValuesThatSaveUnchanged(t *testing.T) {
 		input, choices := inputFor(&known)
 		for _, value := range append(choices, known.Default) {
 			typed := documentedSetting{Setting: topics.Setting{Value: value}, Input: input}.Typed()
-			parsed, err := topics.ParseSetting(known.Name, typed)
+			parsed, err := topicconfig.ParseSetting(known.Name, typed)
 			if err == nil {
 				parsed, err = known.Parse(parsed)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/historywire"
@@ -174,7 +175,7 @@ func (c topicChange) settings() (configs map[string]*string, warnings []string, 
 	if err != nil || c.Table == "" {
 		return configs, warnings, err
 	}
-	needed, err := topics.TableSettings(c.Table)
+	needed, err := topicconfig.TableSettings(c.Table)
 	if err != nil {
 		return nil, nil, invalid("%v", err)
 	}

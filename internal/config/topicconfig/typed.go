@@ -1,11 +1,10 @@
-package topics
+package topicconfig
 
 import (
 	"fmt"
 	"strconv"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -39,7 +38,7 @@ func ParseSetting(name, text string) (string, error) {
 func SettingWarning(name, text string) string {
 	var warning string
 	switch strings.TrimPrefix(name, "local.") {
-	case "retention.ms", topicconfig.TableRetention:
+	case "retention.ms", TableRetention:
 		warning = units.RetentionWarning(text)
 	case "retention.bytes":
 		warning = units.RetentionSizeWarning(text)
@@ -49,3 +48,17 @@ func SettingWarning(name, text string) string {
 	}
 	return fmt.Sprintf("%s=%s %s", name, units.Trim(text), warning)
 }
+
+// TableSettings returns the topic settings that give a topic a table of one kind.
+func TableSettings(kind string) (map[string]string, error) {
+	switch kind {
+	case "json", "schema", "raw":
+		return map[string]string{remoteStorageEnable: "true", valueFormat: kind, valueUnwrap: "none"}, nil
+	case "debezium", FlattenedUnwrap: // change events are recognized in any encoding
+		return map[string]string{remoteStorageEnable: "true", valueUnwrap: kind}, nil
+	}
+	return nil, fmt.Errorf("the kind of table must be json, schema, debezium, debezium-flat or raw, not %q", kind)
+}
+
+// IsTableSetting reports whether a topic setting applies only to the topic's table.
+func IsTableSetting(name string) bool { return strings.HasPrefix(name, "remote.storage.iceberg.") }

@@ -18,7 +18,7 @@ func vended(r *config.Remote) func(context.Context) map[string]string {
 		return nil
 	}
 
-	forEngines := backend.StoreOptions(&r.S3)
+	forEngines := backend.StoreOptions(r)
 	forEngines.Region = forEngines.EffectiveRegion(context.Background())
 	forEngines.AccessKeyID = v.AccessKeyID
 	forEngines.SecretAccessKey = v.SecretAccessKey
@@ -33,7 +33,7 @@ func vended(r *config.Remote) func(context.Context) map[string]string {
 
 // vendedEndpoint returns a function that chooses the endpoint for an engine, which takes only one.
 func vendedEndpoint(r *config.Remote) func(context.Context) string {
-	options := backend.StoreOptions(&r.S3)
+	options := backend.StoreOptions(r)
 	options.Attempts = 1
 	fixed := cmp.Or(r.Catalog.Vended.Endpoint, cmp.Or(options.Endpoints()...))
 	if r.Catalog.Vended.Endpoint != "" || len(options.Endpoints()) < 2 {

@@ -30,8 +30,8 @@ func (s *storeHealth) checkAtStart(ctx context.Context) error {
 	if r.Path == "" {
 		return nil
 	}
-	options := backend.StoreOptions(&r.S3)
-	options.Attempts, options.Timeout = 1, remoteCheckTimeout // await retries an unavailable store
+	options := backend.StoreOptions(r).WithoutRetries() // await retries an unavailable store
+	options.Timeout = remoteCheckTimeout
 	objects, err := objstore.Open(ctx, r.Path, options)
 	if err != nil {
 		return fmt.Errorf("%s=%s: %w", backend.RemotePathSetting, r.Path, err)
@@ -41,7 +41,7 @@ func (s *storeHealth) checkAtStart(ctx context.Context) error {
 	case err == nil:
 		return s.checkNotMoved(ctx, objects)
 	case objstore.Unusable(err):
-		return fmt.Errorf("%s=%s: %w%s", backend.RemotePathSetting, r.Path, err, storeHint(err))
+		return fmt.Errorf("%s=%s: %w%s", backend.RemotePathSetting, r.Path, err, storeHint(r.Path, err))
 	default:
 		s.log.Warn("the object store is unavailable, so nothing is copied to it for now: run korvet doctor",
 			backend.RemotePathSetting, r.Path, "error", err)
@@ -84,7 +84,7 @@ func (s *storeHealth) await(ctx context.Context) {
 				s.log.Info("the object store is available")
 			}
 		case objstore.Unusable(err):
-			s.log.Error("the object store cannot be used with these settings"+storeHint(err),
+			s.log.Error("the object store cannot be used with these settings"+storeHint(s.cfg.Storage.Remote.Path, err),
 				backend.RemotePathSetting, s.cfg.Storage.Remote.Path, "error", err)
 			return
 		}
@@ -95,9 +95,9 @@ func (s *storeHealth) await(ctx context.Context) {
 const storeRetryInterval = 2 * time.Second
 
 // storeHint returns a suffix for an error message that names the settings to check, or "".
-func storeHint(err error) string {
+func storeHint(path string, err error) string {
 	switch {
-	case errors.Is(err, objstore.ErrDirectory), errors.Is(err, objstore.ErrNoBucket):
+	case errors.Is(err, objstore.ErrDirectory), errors.Is(err, objstore.ErrNoBucket), objstore.InHDFS(path):
 		return ""
 	case errors.Is(err, objstore.ErrDenied):
 		return "; check korvet.storage.remote.s3.access-key-id and korvet.storage.remote.s3.secret-access-key, or " +

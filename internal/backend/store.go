@@ -27,19 +27,21 @@ func OpenStore(ctx context.Context, c *config.Config) (remote.Settings, objstore
 	return settings, store, err
 }
 
-// StoreOptions converts the settings of an S3 store.
-func StoreOptions(c *config.S3) objstore.S3 {
+// StoreOptions converts the settings for access to a store.
+func StoreOptions(r *config.Remote) objstore.S3 {
+	c := &r.S3
 	return objstore.S3{
 		Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.PathStyle, AccessKeyID: c.AccessKeyID,
 		SecretAccessKey: c.SecretAccessKey, Encryption: c.Encryption, KMSKey: c.KMSKey,
 		Timeout: c.Timeout, Attempts: c.Attempts,
+		HDFS: objstore.HDFS{ConfDir: r.HDFS.ConfDir, Keytab: r.HDFS.Keytab, Principal: r.HDFS.Principal, Timeout: r.HDFS.Timeout},
 	}
 }
 
 // RemoteSettings converts the settings of the remote tier.
 func RemoteSettings(c *config.Config) remote.Settings {
 	return remote.Settings{
-		Path: c.Storage.Remote.Path, Namespace: c.Namespace, S3: StoreOptions(&c.Storage.Remote.S3),
+		Path: c.Storage.Remote.Path, Namespace: c.Namespace, S3: StoreOptions(&c.Storage.Remote),
 		MetadataCache: int64(c.Storage.Remote.Metadata),
 	}
 }

@@ -85,7 +85,7 @@ func (f *backupFlags) open(ctx context.Context, e *env) (*config.Config, *reposi
 		return nil, nil, err
 	}
 
-	repo, err := repository.Open(ctx, store.Path, backend.StoreOptions(&store.S3))
+	repo, err := repository.Open(ctx, store.Path, backend.StoreOptions(store))
 	return c, repo, err
 }
 

@@ -27,5 +27,5 @@ func configuredStore(e *env, location string) objstore.S3 {
 	if !strings.HasPrefix(location, strings.TrimRight(r.Path, "/")+"/") {
 		return objstore.S3{}
 	}
-	return backend.StoreOptions(&r.S3)
+	return backend.StoreOptions(r)
 }

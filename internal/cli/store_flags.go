@@ -13,7 +13,8 @@ type otherStore struct{ location, file string }
 
 func (s otherStore) isNamedOnce() bool { return (s.location == "") != (s.file == "") }
 
-// load returns settings with the store as their remote tier. A location is reached with the present S3 settings.
+// load returns settings with the store as their remote tier. A location is reached with the present S3 and
+// HDFS settings.
 func (s otherStore) load(e *env, present *config.Config) (*config.Config, error) {
 	sources := config.Sources{File: s.file, Warn: e.warn}
 	if s.location != "" {
@@ -29,6 +30,7 @@ func (s otherStore) load(e *env, present *config.Config) (*config.Config, error)
 	}
 	if s.location != "" {
 		c.Storage.Remote.S3 = present.Storage.Remote.S3
+		c.Storage.Remote.HDFS = present.Storage.Remote.HDFS
 	}
 	return c, nil
 }

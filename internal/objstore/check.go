@@ -17,10 +17,11 @@ import (
 
 // These errors and ErrDenied mean that a store cannot work with the current settings.
 var (
-	ErrNoBucket  = errors.New("there is no such bucket: create it, or correct korvet.storage.remote.path")
-	ErrElsewhere = errors.New("the bucket is in another region or at another endpoint than configured")
-	ErrNoStore   = errors.New("the endpoint is not an object store, or it needs path-style access")
-	ErrDirectory = errors.New("cannot store files in this directory: " +
+	ErrNoBucket   = errors.New("there is no such bucket: create it, or correct korvet.storage.remote.path")
+	ErrElsewhere  = errors.New("the bucket is in another region or at another endpoint than configured")
+	ErrNoStore    = errors.New("the endpoint is not an object store, or it needs path-style access")
+	ErrUnsuitable = errors.New("this location cannot hold a store")
+	ErrDirectory  = errors.New("cannot store files in this directory: " +
 		"choose one that this user can create or write to, on a file system with hard links")
 )
 
@@ -44,7 +45,7 @@ func Check(ctx context.Context, s Store, folder string) error {
 
 // Unusable reports whether an error of Check persists until an operator acts.
 func Unusable(err error) bool {
-	for _, kind := range []error{ErrDenied, ErrNoBucket, ErrElsewhere, ErrNoStore, ErrDirectory} {
+	for _, kind := range []error{ErrDenied, ErrNoBucket, ErrElsewhere, ErrNoStore, ErrUnsuitable, ErrDirectory} {
 		if errors.Is(err, kind) {
 			return true
 		}

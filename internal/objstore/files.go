@@ -48,6 +48,10 @@ func openFiles(location string) (Store, error) {
 // OpenPrivate is Open, but keeps a directory and its objects from all users except the owner.
 func OpenPrivate(ctx context.Context, location string, s S3) (Store, error) {
 	store, err := Open(ctx, location, s)
+	if hdfs, ok := store.(interface{ makePrivate() }); ok {
+		hdfs.makePrivate()
+	}
+
 	directory, isDirectory := store.(files)
 	if !isDirectory {
 		return store, err

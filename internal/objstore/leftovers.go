@@ -19,6 +19,7 @@ import (
 type Leftovers struct {
 	Versions   int // of objects that were deleted or replaced
 	Unfinished int // uploads
+	Snapshots  int // of HDFS that hold the folder
 }
 
 // ErrLeftoversUnknown means that korvet cannot ask a kind of store for its leftovers.
@@ -30,21 +31,32 @@ type Period struct {
 	DeletedBy     time.Time // objects that were deleted later do not count; zero for no limit
 }
 
+type leftoverFinder interface {
+	leftovers(ctx context.Context, folder string, period Period) (Leftovers, error)
+}
+
+type unfinishedRemover interface {
+	removeUnfinished(ctx context.Context, folder string) error
+}
+
 // FindLeftovers counts those of a period. The store must come from Open.
 func FindLeftovers(ctx context.Context, s Store, folder string, period Period) (Leftovers, error) {
 	switch s := s.(type) {
 	case files:
 		names, err := unfinishedFiles(folder, period.WrittenBefore)
 		return Leftovers{Unfinished: len(names)}, err
-	case *bucket:
+	case leftoverFinder:
 		return s.leftovers(ctx, folder, period)
 	}
 	return Leftovers{}, ErrLeftoversUnknown
 }
 
-// RemoveUnfinished deletes what killed writers have left in a folder of a directory, which nobody may be writing to. It
-// does nothing in a bucket.
-func RemoveUnfinished(folder string) error {
+// RemoveUnfinished deletes what killed writers have left in a folder of a directory or of HDFS, which nobody may be
+// writing to. It does nothing in a bucket. The store must come from Open.
+func RemoveUnfinished(ctx context.Context, s Store, folder string) error {
+	if hdfs, ok := s.(unfinishedRemover); ok {
+		return hdfs.removeUnfinished(ctx, folder)
+	}
 	if _, isDirectory := Directory(folder); !isDirectory {
 		return nil
 	}

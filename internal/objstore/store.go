@@ -1,5 +1,5 @@
-// Package objstore stores the remote tier's objects in a directory (file://) or a bucket (s3://, gs://, abfs://). An
-// object is written in one piece and never modified.
+// Package objstore stores the remote tier's objects in a directory (file://), a bucket (s3://, gs://, abfs://) or
+// HDFS (hdfs://). An object is written in one piece and never modified.
 package objstore
 
 import (
@@ -82,7 +82,27 @@ type S3 struct {
 	Backoff  time.Duration // longest pause before a retry; 0 means DefaultBackoff
 
 	Log *slog.Logger // for changes of the endpoint in use; may be nil
+
+	HDFS HDFS // takes the place of the other fields for an hdfs:// location
 }
+
+// HDFS configures what Hadoop's own settings do not. Empty fields select defaults.
+type HDFS struct {
+	ConfDir           string // holds core-site.xml and hdfs-site.xml
+	Keytab, Principal string
+	Timeout           time.Duration // for each response of a node
+	Attempts          int           // per request
+}
+
+// WithoutRetries returns settings for a check, which reports the first failure.
+func (s S3) WithoutRetries() S3 {
+	s.Attempts = 1
+	s.HDFS.Attempts = 1
+	return s
+}
+
+// InHDFS reports whether a location has the scheme hdfs.
+func InHDFS(location string) bool { return strings.HasPrefix(location, "hdfs:") }
 
 // Endpoints returns the distinct URLs in Endpoint, the preferred one first.
 func (s S3) Endpoints() (endpoints []string) {
@@ -94,7 +114,7 @@ func (s S3) Endpoints() (endpoints []string) {
 	return endpoints
 }
 
-// Open returns the store for a URL with the scheme file, s3, gs, abfs or abfss.
+// Open returns the store for a URL with the scheme file, s3, gs, abfs, abfss or hdfs.
 func Open(ctx context.Context, location string, s S3) (Store, error) {
 	u, err := url.Parse(location)
 	if err != nil {
@@ -105,11 +125,13 @@ func Open(ctx context.Context, location string, s S3) (Store, error) {
 		return openFiles(location)
 	case u.Scheme == "s3" && u.Host != "":
 		return openS3(ctx, location, s)
+	case u.Scheme == "hdfs" && u.Host != "" && u.User == nil:
+		return openHDFS(location, s.HDFS)
 	case u.Scheme == "gs" && u.Host != "" && u.User == nil:
 		return openBlobs(ctx, u.Scheme, u.Host, s.Timeout)
 	case (u.Scheme == "abfs" || u.Scheme == "abfss") && u.Host != "" && u.User.Username() != "":
 		return openBlobs(ctx, u.Scheme, u.User.Username()+"@"+u.Host, s.Timeout)
 	}
-	return nil, fmt.Errorf("open store: %q must be file:///directory, s3://bucket/prefix, gs://bucket/prefix "+
-		"or abfs://container@account.dfs.core.windows.net/prefix", location)
+	return nil, fmt.Errorf("open store: %q must be file:///directory, s3://bucket/prefix, gs://bucket/prefix, "+
+		"hdfs://nameservice/directory or abfs://container@account.dfs.core.windows.net/prefix", location)
 }

@@ -234,6 +234,9 @@ func TestUnusualCharactersAreKept(t *testing.T) {
 	each(t, func(t *testing.T, s objstore.Store, at string) {
 		var all []string
 		for _, n := range names {
+			if objstore.InHDFS(at) { // It forbids colons.
+				n = strings.ReplaceAll(n, ":", "")
+			}
 			name := at + "/odd/" + n + "/x"
 			must(t, s.Put(t.Context(), name, strings.NewReader(n)))
 			got, err := s.Read(t.Context(), name)
@@ -318,7 +321,7 @@ func TestFailingBodyLeavesNoObject(t *testing.T) {
 
 func TestOtherSchemesAreRefused(t *testing.T) {
 	for _, l := range []string{
-		"ftp://host/dir", "/dir", "file://host/dir", "file:dir", "s3:///x", "hdfs://a/b", "", "%zz",
+		"ftp://host/dir", "/dir", "file://host/dir", "file:dir", "s3:///x", "hdfs:///b", "", "%zz",
 	} {
 		if _, err := objstore.Open(t.Context(), l, objstore.S3{}); err == nil {
 			t.Errorf("%q was opened", l)

@@ -45,3 +45,9 @@ func Python(t testing.TB) string {
 	t.Helper()
 	return filepath.Join(install(t, "readers", "engines"), "python", "bin", "python")
 }
+
+// Spark installs it for the interpreter that Python returns, and returns the class path of Iceberg's library.
+func Spark(t testing.TB) string {
+	t.Helper()
+	return filepath.Join(install(t, "readers", "spark"), "jars", "*")
+}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# install.sh garage|seaweedfs|minio|azurite|adlfs installs a store or a client, unless it is there already, and prints
+# install.sh garage|seaweedfs|minio|azurite|adlfs|hadoop installs a store or a client, unless it is there already, and prints
 # the folder of its programs. They are kept in ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/stores.
 set -euo pipefail
 
@@ -35,6 +35,19 @@ from_pypi() { # from_pypi PACKAGE VERSION: prints a folder for PYTHONPATH, to us
   echo "$prefix"
 }
 
+minicluster() { # prints a folder with Hadoop's jars
+  local prefix
+  prefix=$cache/hadoop-$(sha256sum <"$here/hadoop/pom.xml" | cut -c1-12)
+  need javac default-jdk-headless
+  if [[ ! -f $prefix/complete ]]; then
+    need mvn maven
+    mvn -q -B -f "$here/hadoop/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$prefix" \
+      -Dbuild.dir="$prefix/target" >&2
+    touch "$prefix/complete"
+  fi
+  echo "$prefix"
+}
+
 mkdir -p "$cache"
 exec 9>"$cache/install.lock"
 flock 9 # of two test runs at once, the second waits for the first
@@ -45,5 +58,6 @@ case ${1:-} in
   minio) from_conda_forge minio-server 2025.01.20.14.49.07 ;;
   azurite) from_npm azurite 3.35.0 ;; # this version runs on Node.js 20
   adlfs) from_pypi adlfs 2026.8.0 ;; # PyIceberg reads from Azure with it
-  *) echo 'usage: install.sh garage|seaweedfs|minio|azurite|adlfs' >&2; exit 2 ;;
+  hadoop) minicluster ;;
+  *) echo 'usage: install.sh garage|seaweedfs|minio|azurite|adlfs|hadoop' >&2; exit 2 ;;
 esac

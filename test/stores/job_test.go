@@ -14,16 +14,22 @@ const (
 	smallRedis  = "KORVET_REDIS_CHILD_MAXMEMORY=67108864" // redisMemory, as a machine's variable
 )
 
-// newJob returns a job whose records are JSON objects, with their number in the field n. It creates no topic.
-func (s *site) newJob(topic string, brokers ...*machine) *harness.Job {
+// eventsJob returns a job whose records are JSON objects, with their number in the field n. It creates no topic.
+func eventsJob(topic string) *harness.Job {
 	var events [][]byte
 	for event := range shopevents.Generate(50_000) {
 		events = append(events, event.AppendJSON(nil))
 	}
 
-	job := &harness.Job{Topic: topic, Partitions: 6, Dial: s.dial, Value: func(i int) []byte {
+	return &harness.Job{Topic: topic, Partitions: 6, Value: func(i int) []byte {
 		return fmt.Appendf(nil, `{"n":%d,"event":%s}`, i, events[i%len(events)])
 	}}
+}
+
+// newJob returns an eventsJob for the brokers on some machines.
+func (s *site) newJob(topic string, brokers ...*machine) *harness.Job {
+	job := eventsJob(topic)
+	job.Dial = s.dial
 	for _, m := range brokers {
 		job.Seeds = append(job.Seeds, m.name+":9092")
 	}

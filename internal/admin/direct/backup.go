@@ -52,7 +52,7 @@ func CreateBackup(
 	}
 	creation.Origin.Settings = datadir.BrokerSettings(dataDirOf(c), values)
 
-	creation.Repository, err = repository.Create(ctx, to.Path, backend.StoreOptions(&to.S3))
+	creation.Repository, err = repository.Create(ctx, to.Path, backend.StoreOptions(to))
 	if err != nil {
 		return nil, fmt.Errorf("open the target: %w", err)
 	}

@@ -64,7 +64,7 @@ func NewMover(ctx context.Context, c *config.Config, to *config.Remote, o MoveOp
 	}
 
 	m.Target.Folder = target.NamespaceFolder()
-	m.Target.Store, err = objstore.Open(ctx, to.Path, backend.StoreOptions(&to.S3))
+	m.Target.Store, err = objstore.Open(ctx, to.Path, backend.StoreOptions(to))
 	if err != nil {
 		return nil, fmt.Errorf("open the target: %w", err)
 	}

@@ -111,7 +111,7 @@ func (r *restore) openStore(ctx context.Context) error {
 	if err := objstore.Check(ctx, s.Store, r.Store.Folder); objstore.Unusable(err) {
 		return fmt.Errorf("use the store: %w", err)
 	}
-	return objstore.RemoveUnfinished(r.Store.Folder)
+	return objstore.RemoveUnfinished(ctx, s.Store, r.Store.Folder)
 }
 
 // runWithRedis takes the steps that need a server with the backup's data.

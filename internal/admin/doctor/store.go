@@ -32,7 +32,7 @@ func (c Check) Store(ctx context.Context, options objstore.S3) (objstore.Store, 
 				"start a broker, which creates it, or correct korvet.storage.remote.path")}
 		}
 	}
-	options.Attempts = 1
+	options = options.WithoutRetries()
 	store, err := objstore.Open(ctx, c.Subject, options)
 	if err != nil {
 		return nil, []Finding{c.storeFailure(err)}
@@ -58,6 +58,9 @@ func (c Check) probeStore(ctx context.Context, store objstore.Store, options obj
 	listErr := store.List(ctx, folder, func(o objstore.Object) error { modified = o.Modified; return nil })
 	endpoints := checkEndpoints(ctx, options, probe)
 	deleteErr := store.Delete(ctx, []string{probe})
+	if deleteErr == nil && objstore.InHDFS(folder) { // The empty directory would stay.
+		deleteErr = store.Clear(ctx, folder)
+	}
 	if err := errors.Join(readErr, listErr, deleteErr); err != nil {
 		return append(endpoints, c.storeFailure(err))
 	}
@@ -76,6 +79,9 @@ func (c Check) storeFailure(err error) Finding {
 	case strings.HasPrefix(c.Subject, "file:"):
 		fix = "give the broker's user a writable directory in korvet.storage.remote.path, " +
 			"and run this check as that user"
+	case objstore.InHDFS(c.Subject):
+		fix = "make sure that HDFS is running and that this user may write to the directory, and check " +
+			"korvet.storage.remote.path, korvet.storage.remote.hdfs.* and Hadoop's settings"
 	case errors.Is(err, objstore.ErrNoBucket):
 		fix = "create the bucket, or correct korvet.storage.remote.path"
 	case errors.Is(err, objstore.ErrDenied):
@@ -93,7 +99,7 @@ func (d diagnosis) store(ctx context.Context) []Finding {
 	}
 	limited, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	options := backend.StoreOptions(&r.S3)
+	options := backend.StoreOptions(r)
 	store, findings := check.Store(limited, options)
 	findings = append(findings, check.singleEndpoint(options.Endpoints(), d.Redis.Peers.Addresses())...)
 	if r.Catalog.Type == "korvet" {

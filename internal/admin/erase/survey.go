@@ -139,9 +139,13 @@ func (s *survey) checkStore(ctx context.Context, period objstore.Period, folders
 				"delete them or wait for the bucket's lifecycle rule, and repeat the command; if retention or "+
 					"compaction keeps removing rows, every run finds newer versions, so then give --accept "+PlaceStore)
 		}
+		if left.Snapshots > 0 {
+			s.add(PlaceStore, fmt.Sprintf("%d snapshots of HDFS hold earlier files of %s", left.Snapshots, folder),
+				"delete them with hdfs dfs -deleteSnapshot, and repeat the command")
+		}
 		if left.Unfinished > 0 {
 			s.add(PlaceStore, fmt.Sprintf("%d uploads in %s were never finished", left.Unfinished, folder),
-				"abort them, or in a directory delete the files .unfinished-*")
+				"abort them, or in a directory or HDFS delete the files .unfinished-*")
 		}
 	}
 	return true

@@ -11,7 +11,7 @@ import (
 // RemoveLeftovers deletes what interrupted runs have stored, except the copies of some files. That may be what lets a
 // backup fit.
 func (w *Writer) RemoveLeftovers(ctx context.Context, wanted []tiermove.File) error {
-	if err := objstore.RemoveUnfinished(w.repo.Folder); err != nil {
+	if err := objstore.RemoveUnfinished(ctx, w.repo.Store, w.repo.Folder); err != nil {
 		return err
 	}
 	if len(w.Damaged) > 0 { // The operator may have an intact copy of that manifest.

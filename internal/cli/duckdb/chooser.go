@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
@@ -24,8 +25,8 @@ type chooser struct {
 	ownConfig func(ctx context.Context, name string, table loadedTable) map[string]string
 	hasKeys   func() bool // whether DuckDB may have its own access to a bucket, which can change during a session
 
-	servedDirectory, servedBucket atomic.Bool
-	warned                        sync.Once
+	servedDirectory, servedBucket, servedHDFS atomic.Bool
+	warned                                    sync.Once
 }
 
 // RoundTrip implements http.RoundTripper for requests below the catalog's URL.
@@ -33,7 +34,7 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch {
 	case c.servedDirectory.Load():
 		return c.ask(endpoint.RemoteCatalog, r)
-	case c.servedBucket.Load() && !c.hasKeys():
+	case c.servedHDFS.Load(), c.servedBucket.Load() && !c.hasKeys():
 		return c.ask(endpoint.ServedCatalog, r)
 	}
 
@@ -52,6 +53,9 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 	needsKeys := !inDirectory && table.Location != "" && table.Config["s3.access-key-id"] == ""
 
 	switch {
+	case objstore.InHDFS(table.Location): // DuckDB cannot read it, whatever keys it has.
+		c.servedHDFS.Store(true)
+		return c.ask(endpoint.ServedCatalog, r)
 	case inDirectory && isOutOfReach(name):
 		return c.loadFromDirectory(r, response)
 	case needsKeys && !c.hasKeys():

@@ -114,7 +114,7 @@ var registerOnce sync.Once
 // scheme.
 func registerStore(objects objstore.Store) {
 	registerOnce.Do(func() {
-		for _, scheme := range []string{"s3", "gs", "abfs", "abfss"} {
+		for _, scheme := range []string{"s3", "gs", "abfs", "abfss", "hdfs"} {
 			if !slices.Contains(iceio.GetRegisteredSchemes(), scheme) {
 				iceio.Register(scheme, func(ctx context.Context, _ *url.URL, _ map[string]string) (iceio.IO, error) {
 					return fileio.New(context.WithoutCancel(ctx), objects), nil

@@ -52,6 +52,8 @@ func storeSetupOf(location string) storeSetup {
     **{"s3.access-key-id": "KEY_ID", "s3.secret-access-key": "SECRET_KEY", "s3.region": "REGION"}`,
 			fmt.Sprintf(bundle, "aws"),
 		}
+	case "hdfs":
+		return storeSetup{duckDB: "\n-- DuckDB reads HDFS only through a broker: see korvet.storage.remote.catalog.serve-files."}
 	case "gs":
 		return storeSetup{spark: fmt.Sprintf(bundle, "gcp")}
 	case "abfs", "abfss":

@@ -176,3 +176,16 @@ func TestWaitAOFOutlastsAFailover(t *testing.T) {
 	requireNoLoss(t, p)
 	tr.finish()
 }
+
+func TestANewClusterStartsWithItsDeclaredTables(t *testing.T) {
+	slow(t)
+	p := harness.StartPeers(t, 3, "--korvet.declared-topics=orders:6:json", "--korvet.storage.remote.path=file://"+t.TempDir())
+	for _, m := range p.Machines {
+		_, table := m.Get("/iceberg/v1/namespaces/korvet/tables/orders")
+		if !strings.Contains(table, "metadata-location") {
+			t.Errorf("the catalog of machine %d answers %s", m.ID, table)
+		}
+	}
+
+	must(t, newClient(t, p.Seeds()).ProduceSync(limited(t), &kgo.Record{Topic: "orders", Value: []byte("{}")}).FirstErr())
+}

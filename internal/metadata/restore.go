@@ -85,7 +85,7 @@ func (r *Restorer) ReadState(ctx context.Context) (*StoredState, error) {
 }
 
 func (s *StoredState) addTopics(entries map[string]string) error {
-	s.LastID = entries[":last"]
+	s.LastID = entries[lastIDField]
 	for name, encoded := range entries {
 		if strings.HasPrefix(name, ":") {
 			continue

@@ -39,15 +39,15 @@ func (ts *Topics) RefreshTopics(ctx context.Context) error { return ts.cache.ref
 // ReadAll reads all topics from Redis. Unlike All it is never stale, and fails if it cannot decode an entry, so a
 // caller may conclude that any other topic does not exist, even after a failover.
 func (ts *Topics) ReadAll(ctx context.Context) (topics []*Topic, err error) {
-	var invalid []error
+	var stored storedTopics
 	err = redisconn.Durably(ctx, ts.conn.redis, ts.conn.keys.topics(), func() (err error) {
-		topics, _, invalid, err = ts.cache.readAll(ctx)
+		stored, err = ts.cache.readAll(ctx)
 		return err
 	})
-	if len(invalid) > 0 {
-		return nil, fmt.Errorf("read topics: %w", invalid[0])
+	if len(stored.invalid) > 0 {
+		return nil, fmt.Errorf("read topics: %w", stored.invalid[0])
 	}
-	return topics, err
+	return stored.topics, err
 }
 
 // Create commits a new topic, which every broker can find once it returns. Errors: ErrTopicExists, ErrSuperseded,
@@ -109,6 +109,7 @@ func (ts *Topics) create(ctx context.Context, t *Topic) (*Topic, error) {
 // ids of pending deletions. The latter may be on another shard, and so survive a failover that loses the former.
 func (ts *Topics) prepareCreate(ctx context.Context, name string) (nowMs int64, above []uuid.UUID, err error) {
 	keys := ts.conn.keys
+	cached := ts.cache.snapshot()
 	reply, err := ts.conn.run(ctx, ts.conn.scripts.topicPrepare, keys.topics(), name)
 	if err != nil {
 		return 0, nil, err
@@ -119,6 +120,11 @@ func (ts *Topics) prepareCreate(ctx context.Context, name string) (nowMs int64, 
 	lastID := text(reply, 1)
 	if err := ts.conn.confirmEmpty(ctx, keys.topics(), lastID); err != nil {
 		return 0, nil, err
+	}
+	if len(cached.forgotten(lastID)) > 0 { // below the new id, they would count as deleted
+		if err := ts.cache.reload(ctx); err != nil {
+			return 0, nil, err
+		}
 	}
 	deleting, err := ts.conn.do(ctx, ts.conn.redis.B().Hkeys().Key(keys.deleting()).Build())
 	if err != nil {

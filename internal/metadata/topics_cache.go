@@ -103,34 +103,53 @@ func (c *topicCache) refresh(ctx context.Context) error {
 func (c *topicCache) reload(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	topics, revision, invalid, err := c.readAll(ctx)
+
+	stored, err := c.readAll(ctx)
 	if err != nil {
 		return err
 	}
-	for _, err := range invalid {
+	if forgotten := c.snapshot().forgotten(stored.lastID); len(forgotten) > 0 {
+		if err := c.storeAgain(ctx, forgotten); err != nil {
+			return err
+		}
+		stored, err = c.readAll(ctx)
+		if err != nil {
+			return err
+		}
+	}
+
+	for _, err := range stored.invalid {
 		c.conn.log.Warn("ignoring an invalid topic entry", "key", c.conn.keys.topics(), "error", err)
 	}
-	c.current.Store(newTopicSnapshot(topics, revision))
+	c.current.Store(newTopicSnapshot(stored.topics, stored.revision))
 	return nil
 }
 
-// readAll returns the topics in Redis, their revision, and an error for each invalid entry.
-func (c *topicCache) readAll(ctx context.Context) (topics []*Topic, revision string, invalid []error, _ error) {
+// storedTopics is the content of korvet:topics.
+type storedTopics struct {
+	topics           []*Topic
+	invalid          []error // one for each entry that is no valid topic
+	revision, lastID string
+}
+
+func (c *topicCache) readAll(ctx context.Context) (storedTopics, error) {
 	entries, err := c.conn.readHash(ctx, c.conn.keys.topics())
 	if err != nil {
-		return nil, "", nil, fmt.Errorf("read topics: %w", err)
+		return storedTopics{}, fmt.Errorf("read topics: %w", err)
 	}
+
+	stored := storedTopics{revision: entries[revisionField], lastID: entries[lastIDField]}
 	for name, encoded := range entries {
 		if strings.HasPrefix(name, ":") {
 			continue
 		}
 		if t, err := c.decode(name, encoded); err != nil {
-			invalid = append(invalid, err)
+			stored.invalid = append(stored.invalid, err)
 		} else {
-			topics = append(topics, t)
+			stored.topics = append(stored.topics, t)
 		}
 	}
-	return topics, entries[revisionField], invalid, nil
+	return stored, nil
 }
 
 // decode is decodeTopic for an entry that must be the topic with the given name.

@@ -1,0 +1,28 @@
+package production
+
+import (
+	"testing"
+
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+func TestATopicThatOnlyTheBrokerRemembersOutlivesARewind(t *testing.T) {
+	t.Parallel()
+	r := newRewindRig(t, harness.StartProduction(t, harness.Profile{}))
+	r.Redis.Do("SAVE")
+	changelog := r.topic("changelog", 3, "cleanup.policy=compact")
+	r.topic("deleted", 1)
+	r.delete("deleted")
+
+	r.rewind(false)
+	r.continues(changelog)
+	r.topic("later", 1)
+	r.Brokers[0].Restart()
+
+	r.continues(changelog)
+	topics, err := r.admin().ListTopics(t.Context())
+	r.must(err)
+	if policy := r.setting("changelog", "cleanup.policy"); policy != "compact" || topics.Has("deleted") {
+		t.Errorf("the changelog has the policy %s, and the topics are %v", policy, topics.Names())
+	}
+}

@@ -39,6 +39,7 @@ func streamsGroupRows() []row {
 		{name: "missing client tags", do: threadWithoutTags, want: "epoch 2 [0_0 0_1] MISSING_CLIENT_TAGS, epoch 2"},
 		{name: "static member", do: threadStatic, want: "UNRELEASED_INSTANCE_ID, epoch -2, epoch 2 [0_0 0_1], FENCED_INSTANCE_ID"},
 		{name: "shutdown", do: threadShutdown, want: "epoch 4 [0_0 0_1] SHUTDOWN_APPLICATION, epoch -1, epoch 6 [0_0 0_1]"},
+		{name: "joins after a shutdown", do: threadAfterShutdown, want: "epoch 3 [] SHUTDOWN_APPLICATION", korvet: differs("epoch 3 []", "A request to shut down")},
 
 		{name: "commits", do: threadCommits, want: "OK, UNSUPPORTED_VERSION, STALE_MEMBER_EPOCH, UNKNOWN_MEMBER_ID"},
 		{name: "commits in an earlier epoch", do: threadCommitsLate, want: "OK, STALE_MEMBER_EPOCH, STALE_MEMBER_EPOCH, OK"},
@@ -153,6 +154,12 @@ func threadShutdown(c *conn) string {
 	a, b := c.threadPair()
 	a.beat(withEpoch(-1), func(r *streamsBeat) { r.ShutdownApplication = true })
 	return inOrder(b.beat(), b.beat(withEpoch(-1)), a.colleague().beat())
+}
+
+func threadAfterShutdown(c *conn) string {
+	m := c.newThread().running()
+	m.beat(func(r *streamsBeat) { r.ShutdownApplication = true })
+	return m.colleague().beat()
 }
 
 func threadCommits(c *conn) string {

@@ -12,7 +12,7 @@ func TestAStreamsGroupShowsWhyItIsNotReady(t *testing.T) {
 	b := p.Brokers[0]
 	b.StreamsHeartbeat(t, "app", "lines", 0)
 
-	const problem = "Source topics do not exist: lines."
+	const problem = "Source topics do not exist: lines"
 	a.expect("GET /groups", 200, `"type":"streams"`, `"state":"NotReady"`)
 	a.expect("GET /groups/app", 200, `"problem":"`+problem)
 	if status, page := b.Get("/groups/app"); status != 200 || !strings.Contains(page, problem) {

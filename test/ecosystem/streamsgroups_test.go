@@ -118,6 +118,27 @@ func TestStreamsGroupOutlastsACrashOfRedis(t *testing.T) {
 	w.countMore()
 }
 
+// The first rewind forgets the group and its internal topics. The second brings back the instance's predecessor.
+func TestStreamsGroupOutlastsRewindsOfRedis(t *testing.T) {
+	parallelJVMs(t)
+	cluster := harness.StartProduction(t, harness.Profile{})
+	w := newWordCount(worldOf(t, cluster.Brokers[0]))
+	count := func() {
+		w.write(scaled(100))
+		w.checkAtLeast()
+	}
+
+	cluster.Redis.Do("SAVE")
+	for range 2 {
+		app := w.run(t.TempDir(), streamsProtocol[0], "-Dstreams.group.instance.id=one")
+		count()
+		cluster.Redis.Restart()
+		count()
+		cluster.Redis.Do("SAVE")
+		app.stop()
+	}
+}
+
 func TestStreamsGroupRunsWithTheRightsOfTheGuide(t *testing.T) {
 	parallelJVMs(t)
 	const listener = "--korvet.broker.listeners[0]."

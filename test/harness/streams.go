@@ -8,7 +8,7 @@ import (
 )
 
 // StreamsHeartbeat sends a heartbeat for the only member of a streams group, which the broker must coordinate. With epoch
-// 0 the member joins. Its application reads one topic, and has the changelog GROUP-changelog.
+// 0 the member joins. Its application reads one topic as a table, and has a second store in GROUP-changelog.
 func (b *Broker) StreamsHeartbeat(t testing.TB, group, topic string, epoch int32) *kmsg.StreamsGroupHeartbeatResponse {
 	t.Helper()
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
@@ -18,7 +18,8 @@ func (b *Broker) StreamsHeartbeat(t testing.TB, group, topic string, epoch int32
 		req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
 		req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
 			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
-				SubtopologyID: "0", SourceTopics: []string{topic}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: group + "-changelog"}},
+				SubtopologyID: "0", SourceTopics: []string{topic},
+				StateChangelogTopics: []kmsg.TopicInfo{{Topic: topic}, {Topic: group + "-changelog"}},
 			}},
 		}
 	}

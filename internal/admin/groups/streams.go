@@ -52,6 +52,9 @@ func describeStreams(ctx context.Context, client *kgo.Client, name string, coord
 		}
 	}
 
+	// A table's source topic can be its changelog, and still belongs to the user.
+	app.InternalTopics = slices.DeleteFunc(app.InternalTopics, func(name string) bool { return slices.Contains(app.SourceTopics, name) })
+
 	var topics kadm.TopicDetails
 	if names := slices.Concat(app.SourceTopics, app.InternalTopics); len(names) > 0 && len(g.Members) > 0 {
 		topics, err = kadm.NewClient(client).ListTopics(ctx, names...)

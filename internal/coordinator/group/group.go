@@ -54,6 +54,13 @@ func Restore(name string, s *Settings, st Stored, now time.Time) (*Group, error)
 	return g, nil
 }
 
+// MarkExisting makes a new group respond like one that has only offsets.
+func (g *Group) MarkExisting() {
+	if c, isClassic := g.m.(*classicGroup); isClassic {
+		c.unused = false
+	}
+}
+
 // Use replaces the group's settings from the next event on. s must not be modified afterwards.
 func (g *Group) Use(s *Settings) { g.set = s }
 

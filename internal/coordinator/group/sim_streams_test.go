@@ -107,7 +107,7 @@ func (m *simThread) onResponse(w *simulation, to Ticket, a any) {
 	m.waiting = 0
 
 	switch {
-	case m.deaf, errors.Is(r.Err, ErrCoordinatorUnavailable), errors.Is(r.Err, ErrUnreleasedInstance):
+	case m.deaf, errors.Is(r.Err, ErrLoading), errors.Is(r.Err, ErrCoordinatorUnavailable), errors.Is(r.Err, ErrUnreleasedInstance):
 		m.deaf = false
 		m.reports = true
 	case errors.Is(r.Err, ErrUnknownMember), errors.Is(r.Err, ErrFencedMemberEpoch), errors.Is(r.Err, ErrFencedInstance):

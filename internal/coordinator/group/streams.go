@@ -14,8 +14,7 @@ type streamsGroup struct {
 	g     *Group
 	tasks *taskIndex
 
-	rules      streams.Rules // of the group epoch
-	shutdownBy string        // the member that has asked all to stop
+	rules streams.Rules // of the group epoch
 	// delayedUntil is when the initial delay ends, which lets the members of a starting application share one assignment.
 	delayedUntil time.Time
 
@@ -67,8 +66,11 @@ type backToClassic struct {
 }
 
 func (b backToClassic) join(now time.Time, req JoinRequest, to Ticket, out *Effects) {
-	b.g.m = newClassic(b.g, now)
-	b.g.Join(now, req, to, out)
+	classic := newClassic(b.g, now)
+	classic.join(now, req, to, out)
+	if !classic.unused { // a refused join changes nothing
+		b.g.m = classic
+	}
 }
 
 func (s *streamsGroup) consumerHeartbeat(_ time.Time, _ Image, _ HeartbeatRequest, to Ticket, out *Effects) {
@@ -108,24 +110,10 @@ func (s *streamsGroup) finishEvent(now time.Time, out *Effects) {
 	if s.state == Empty {
 		s.targetsComputed(time.Time{})
 	}
-	if s.shutdownBy != "" && s.allStopped() {
-		s.shutdownBy = ""
-		s.unsaved.group = true
-	}
 
 	var record []byte
 	if s.recordChanged() { // the topology can be large, so it is not written for each step of each member
 		record = s.encode()
 	}
 	s.save(record, out)
-}
-
-// allStopped reports whether every member has left, if only temporarily.
-func (s *streamsGroup) allStopped() bool {
-	for _, m := range s.members {
-		if m.epoch != staticLeaveEpoch {
-			return false
-		}
-	}
-	return true
 }

@@ -12,9 +12,8 @@ import (
 type streamsRecord struct {
 	Type Type `json:"type"`
 	rosterRecord
-	Topology   streams.Topology `json:"topology"`
-	Rules      streams.Rules    `json:"rules"`
-	ShutdownBy string           `json:"shutdown_by,omitempty"`
+	Topology streams.Topology `json:"topology"`
+	Rules    streams.Rules    `json:"rules"`
 }
 
 // streamsMemberRecord is the stored form of a streamsMember.
@@ -30,7 +29,7 @@ type streamsMemberRecord struct {
 
 func (s *streamsGroup) encode() []byte {
 	return encode(streamsRecord{
-		Type: Streams, rosterRecord: s.record(), Topology: *s.tasks.topology, Rules: s.rules, ShutdownBy: s.shutdownBy,
+		Type: Streams, rosterRecord: s.record(), Topology: *s.tasks.topology, Rules: s.rules,
 	})
 }
 
@@ -55,7 +54,6 @@ func decodeStreams(g *Group, st Stored, now time.Time) (machine, error) {
 	s := newStreams(g, now)
 	s.tasks = newTaskIndex(&record.Topology)
 	s.rules = record.Rules
-	s.shutdownBy = record.ShutdownBy
 	if err := s.restore(record.rosterRecord, st, decodeStreamsMember); err != nil {
 		return nil, err
 	}
@@ -80,6 +78,6 @@ func decodeStreamsMember(id string, text []byte) (*streamsMember, error) {
 	}
 	return &streamsMember{
 		member: l.member(id), standby: l.Standby.assignment(), granted: l.Granted,
-		topologyEpoch: l.TopologyEpoch, process: l.Process, endpoint: l.Endpoint, tags: l.Tags,
+		topologyEpoch: l.TopologyEpoch, process: l.Process, endpoint: l.Endpoint, tags: l.Tags, unconfirmed: true,
 	}, nil
 }

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -42,10 +44,14 @@ func (s *streamsGroup) heartbeatLeave(now time.Time, req *HeartbeatRequest, out 
 	return HeartbeatResponse{MemberID: m.id, Epoch: req.Epoch, Streams: &StreamsResponse{}}
 }
 
+// noteShutdown passes a request to stop on to the current members. Stopped members stay until their sessions end. If the
+// request applied to later members too, an application that is restarted at once would never come back.
 func (s *streamsGroup) noteShutdown(req *HeartbeatRequest) {
-	if req.Streams.Shutdown && s.shutdownBy == "" {
-		s.shutdownBy = req.MemberID
-		s.unsaved.group = true
+	if !req.Streams.Shutdown {
+		return
+	}
+	for _, m := range s.members {
+		m.shutdownBy = cmp.Or(m.shutdownBy, req.MemberID)
 	}
 }
 
@@ -95,6 +101,11 @@ func (s *streamsGroup) checkHeartbeat(req *HeartbeatRequest) (*streamsMember, ta
 	req.Owned = report.active
 	m, err := s.find(req, s.g.set.Streams.MaxSize)
 	switch {
+	// These two errors stop the application, so they wait until the other member has shown that it exists.
+	case errors.Is(err, ErrFencedInstance) && s.static[req.InstanceID].unconfirmed:
+		err = ErrUnknownMember
+	case errors.Is(err, ErrUnreleasedInstance) && s.static[req.InstanceID].unconfirmed:
+		err = ErrLoading
 	case err != nil:
 	case req.Epoch == joinEpoch:
 		err = s.checkTopology(req.Streams.Topology)
@@ -104,17 +115,21 @@ func (s *streamsGroup) checkHeartbeat(req *HeartbeatRequest) (*streamsMember, ta
 	return m, report, err
 }
 
-// checkTopology checks that a joining member can run the group's tasks. A group without members takes any topology.
+// checkTopology checks that a joining member can run the group's tasks. A group without members takes any topology. If no
+// member is known to be running, one with another topology retries until their sessions have ended.
 func (s *streamsGroup) checkTopology(t *streams.Topology) error {
-	if len(s.members) == 0 || t.Epoch < s.tasks.topology.Epoch {
+	difference := t.Difference(s.tasks.topology)
+	if difference == "" || len(s.members) == 0 || t.Epoch < s.tasks.topology.Epoch {
 		return nil
 	}
 
-	if difference := t.Difference(s.tasks.topology); difference != "" {
-		return fmt.Errorf("%w: the topology is not that of the running members of %s: %s. Stop all instances, and start "+
-			"the new version when the group is Empty", ErrInvalidRequest, s.g.name, difference)
+	for _, m := range s.members {
+		if !m.unconfirmed && m.epoch != staticLeaveEpoch {
+			return fmt.Errorf("%w: the topology is not that of the members of %s: %s. Stop all instances, and start "+
+				"the new version when the group is Empty", ErrInvalidRequest, s.g.name, difference)
+		}
 	}
-	return nil
+	return ErrLoading
 }
 
 // updateMember applies a heartbeat to its member, which it admits if it is nil.
@@ -122,6 +137,7 @@ func (s *streamsGroup) updateMember(m *streamsMember, req *HeartbeatRequest) *st
 	size := len(s.members)
 	if m == nil {
 		m = s.admit(&streamsMember{member: member{id: req.MemberID, instance: req.InstanceID}})
+		m.shutdownBy = "" // of the static member that it replaces
 	}
 	added := len(s.members) > size
 

@@ -18,8 +18,11 @@ type streamsMember struct {
 	endpoint      *Endpoint
 	tags          map[string]string
 
-	// These are not stored. Members report them again to a new coordinator.
-	offsets, endOffsets map[streams.Task]int64
+	// These are not stored.
+	offsets, endOffsets map[streams.Task]int64 // it reports them again to a new coordinator
+	shutdownBy          string                 // the member that has asked it to stop
+	// unconfirmed is set from the group's load until its first heartbeat. If Redis went back in time, it may be long gone.
+	unconfirmed bool
 }
 
 func (m *streamsMember) reconciledTo(epoch int32) bool {
@@ -34,6 +37,7 @@ func (m *streamsMember) update(req *HeartbeatRequest) (changed, reassign bool) {
 	r := req.Streams
 	joins := req.Epoch == joinEpoch
 
+	m.unconfirmed = false
 	changed = m.updateClient(req)
 	if joins || r.Endpoint != nil {
 		same := m.endpoint != nil && r.Endpoint != nil && *m.endpoint == *r.Endpoint

@@ -48,8 +48,8 @@ func (s *streamsGroup) statuses(m *streamsMember) (list []streams.Status) {
 	if problem := s.tasks.plan.Problem; problem != nil {
 		list = append(list, *problem)
 	}
-	if s.shutdownBy != "" {
-		add(streams.ShutdownApplication, "Member %s has failed, and asks the whole application to stop.", s.shutdownBy)
+	if m.shutdownBy != "" {
+		add(streams.ShutdownApplication, "Member %s has failed, and asks the whole application to stop.", m.shutdownBy)
 	}
 
 	missing := slices.DeleteFunc(slices.Clone(s.rules.Tags), func(tag string) bool {

@@ -161,19 +161,50 @@ func TestMembersReturnWhenTheInitialDelayEnds(t *testing.T) {
 	r.wantTasks("a", "{[{0 0}] []}")
 }
 
-func TestAShutdownOutlastsTheCoordinatorUntilAllHaveStopped(t *testing.T) {
+func TestAShutdownSparesARestartedStaticMember(t *testing.T) {
 	r := newStreamsFixture(t)
 	failing := threadBeat("a", joinEpoch, "p").static("i")
 	failing.Streams.Shutdown = true
-	r.send(failing)
-
-	r.restart()
-	if got := r.send(threadBeat("a", 2, "p")).Streams.Statuses; len(got) != 1 || got[0].Code != streams.ShutdownApplication {
-		t.Errorf("after a restart: %v", got)
+	if got := r.send(failing).Streams.Statuses; len(got) != 1 || got[0].Code != streams.ShutdownApplication {
+		t.Errorf("the failed instance gets %v", got)
 	}
 
 	r.send(threadBeat("a", staticLeaveEpoch, "p").static("i"))
 	if got := r.send(threadBeat("b", joinEpoch, "p").static("i")).Streams.Statuses; len(got) > 0 {
 		t.Errorf("the restarted instance gets %v", got)
+	}
+}
+
+func TestOnlyAMemberThatIsKnownToRunStopsAnother(t *testing.T) {
+	r := newStreamsFixture(t)
+	r.send(threadBeat("old", joinEpoch, "p").static("i"))
+	successor := threadBeat("new", joinEpoch, "p").static("i")
+	newVersion := threadBeat("other", joinEpoch, "q")
+	newVersion.Streams.Topology.Subtopologies[0].Changelogs = nil
+
+	r.restart()
+	wantErr(t, "a running successor", r.send(threadBeat("new", 2, "p").static("i")).Err, ErrUnknownMember)
+	wantErr(t, "a joining successor", r.send(successor).Err, ErrLoading)
+	wantErr(t, "another topology", r.send(newVersion).Err, ErrLoading)
+
+	r.send(threadBeat("old", 2, "p").static("i"))
+	wantErr(t, "a duplicate instance", r.send(successor).Err, ErrUnreleasedInstance)
+	wantErr(t, "another topology beside a member", r.send(newVersion).Err, ErrInvalidRequest)
+
+	r.send(threadBeat("old", staticLeaveEpoch, "p").static("i"))
+	wantErr(t, "another topology beside a stopped member", r.send(newVersion).Err, ErrLoading)
+	r.wait(time.Minute)
+	wantErr(t, "another topology after the session", r.send(newVersion).Err, nil)
+}
+
+func TestARefusedJoinLeavesAStreamsGroupItsType(t *testing.T) {
+	r := newStreamsFixture(t)
+	r.follow("a")
+	r.send(threadBeat("a", leaveEpoch, "a"))
+
+	var out Effects
+	r.g.Join(r.now, JoinRequest{Session: time.Millisecond}, 1, &out)
+	if out.Joins[0].Err == nil || r.g.Type() != Streams {
+		t.Errorf("after %v, the group is %s", out.Joins[0].Err, r.g.Type())
 	}
 }

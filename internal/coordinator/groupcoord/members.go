@@ -136,13 +136,19 @@ func (c *Coordinator) heartbeat(
 			done(group.HeartbeatResponse{Err: err})
 			return
 		}
-		if c.Own != nil {
-			e.group.Use(c.Own(name, &c.set.Group))
-		}
+		e.group.Use(c.settingsOf(name))
 		var out group.Effects
 		handle(e.group, c.Now(), c.Cluster.Image(), req, e.ticket(done), &out)
 		e.applyEffects(&out)
 	})
+}
+
+// settingsOf returns a group's effective settings.
+func (c *Coordinator) settingsOf(name string) *group.Settings {
+	if c.Own == nil {
+		return &c.set.Group
+	}
+	return c.Own(name, &c.set.Group)
 }
 
 // complete calls done after the entry's lock is released, or at once if e is nil.

@@ -109,6 +109,7 @@ func (e *entry) restoreCommits(writers Writers, server string) {
 	lost := e.c.recent.lost(e.name, e.offsets, writers, server)
 	if len(lost) > 0 {
 		e.c.Log.Warn("redis went back in time: storing a group's commits again", "group", e.name, "offsets", len(lost))
+		e.group.MarkExisting() // its members would stop on GROUP_ID_NOT_FOUND, instead of joining again
 		e.push(&op{set: lost, done: func(e *entry, err error) {
 			if err != nil {
 				e.server = "" // so that checkCommits tries again

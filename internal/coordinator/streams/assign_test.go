@@ -121,6 +121,25 @@ func TestANewProcessGetsTasksAlthoughTheOldOneHasEnoughThreads(t *testing.T) {
 	}
 }
 
+func TestNoNewProcessStaysIdleWhileAnotherHasTwoTasks(t *testing.T) {
+	groups, members := []TaskGroup{{"0", 10, true}}, instances(slices.Repeat([]int{2}, 9)...)
+	reassign(groups, members[:10], Rules{})
+	if moves, _ := reassign(groups, members, Rules{}); moves != 4 {
+		t.Errorf("%d tasks moved to 4 new processes", moves)
+	}
+}
+
+func TestANewThreadTakesTasksFromItsOwnProcess(t *testing.T) {
+	groups, members := []TaskGroup{{"0", 4, true}}, instances(2, 1)
+	reassign(groups, members[1:], Rules{})
+	other := members[2].Previous.Active
+
+	reassign(groups, members, Rules{})
+	if got := members[2].Previous.Active; !slices.Equal(got, other) {
+		t.Errorf("the other process has %v instead of %v", got, other)
+	}
+}
+
 // Balance comes first, so the remainder of the division can cost one task its standby.
 func TestTheTasksOfAFailedInstanceGoToTheirStandbys(t *testing.T) {
 	rules := Rules{Standbys: 1}

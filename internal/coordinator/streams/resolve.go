@@ -29,7 +29,7 @@ type TaskGroup struct {
 // Resolve decides the partitions of a normalized topology's internal topics, and compares them with those that exist.
 func (t *Topology) Resolve(existing Counts) *Plan {
 	if missing := t.missingSources(existing); len(missing) > 0 {
-		return &Plan{Problem: Statusf(MissingSourceTopics, "Source topics do not exist: %s.", listSome(missing))}
+		return &Plan{Problem: Statusf(MissingSourceTopics, "Source topics do not exist: %s", listSome(missing))}
 	}
 
 	plan := &Plan{Partitions: t.propagate(existing)}
@@ -136,11 +136,22 @@ func (p *Plan) add(s *Subtopology, existing Counts) *Status {
 		case found == 0:
 			p.Missing = append(p.Missing, topic)
 		case found != topic.Partitions:
-			return Statusf(IncorrectlyPartitioned, "Internal topic %s has %d partitions, but the topology needs %d.",
-				topic.Name, found, topic.Partitions)
+			return p.misfit(s, topic.Name, found)
 		}
 	}
 	return nil
+}
+
+// misfit explains why an internal topic cannot have the number of partitions that it was found with.
+func (p *Plan) misfit(s *Subtopology, topic string, found int32) *Status {
+	inputs, needed := s.Inputs(), p.Partitions[topic]
+	i := slices.IndexFunc(inputs, func(name string) bool { return p.Partitions[name] == needed })
+	if i < 0 || slices.Contains(inputs, topic) {
+		return Statusf(IncorrectlyPartitioned, "The partition count of %s is %d, but the topology asks for %d.", topic, found, needed)
+	}
+
+	return Statusf(IncorrectlyPartitioned, "The partition count of %s is %d, but the state in %s was built for %d. "+
+		"Restore that count, or reset the application to build its state again.", inputs[i], needed, topic, found)
 }
 
 // copartition gives joined topics the same number of partitions. Only flexible topics can change, and only once.

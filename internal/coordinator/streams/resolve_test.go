@@ -52,6 +52,14 @@ func TestAForeignKeyJoinFollowsBothTables(t *testing.T) {
 	}
 }
 
+func TestAChangelogThatDoesNotFitNamesItsInput(t *testing.T) {
+	topology, _ := parse(`{"subtopologies":[{"id":"0","sources":["a","b"],"changelogs":[{"name":"store"}]}]}`)
+	plan, _ := resolveAndCreate(topology, map[string]int32{"a": 4, "b": 6, "store": 4})
+	if want := "of b is 6, but the state in store was built for 4"; !strings.Contains(plan.Problem.Detail, want) {
+		t.Error(plan.Problem.Detail)
+	}
+}
+
 func TestAnInvalidTopologyIsNamed(t *testing.T) {
 	for subtopologies, want := range map[string]string{
 		`{"id":"0","sources":["a"]},{"id":"0","sources":["b"]}`:                     `two subtopologies have the id "0"`,

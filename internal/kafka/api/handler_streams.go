@@ -9,6 +9,7 @@ import (
 type streamsHandler struct {
 	groups     Groups
 	groupAdmin GroupAdmin
+	tier       Tier
 	schema     *topicconfig.Schema
 
 	editor   *topicEditor
@@ -21,6 +22,7 @@ func newStreamsHandler(d *Deps, s *Settings, shared *collaborators) *streamsHand
 	return &streamsHandler{
 		groups:     d.Groups,
 		groupAdmin: d.GroupAdmin,
+		tier:       d.Tier,
 		schema:     d.Schema,
 
 		editor:   shared.editor,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/streams"
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // internalTopicsBudget is how long one heartbeat goes on to create further topics. The next heartbeat continues.
@@ -58,6 +59,10 @@ func (h *streamsHandler) createInternal(c *call, topic *streams.InternalTopic) e
 	if err != nil {
 		return err
 	}
-	_, err = h.editor.createTopic(c.ctx, c.log(), plan)
+
+	created, err := h.editor.createTopic(c.ctx, c.log(), plan)
+	if err == nil && created.Config.RemoteStorage {
+		h.tier.CreateTables(c.ctx, []*metadata.Topic{created})
+	}
 	return err
 }

@@ -31,7 +31,20 @@ func (s *topicSnapshot) forgotten(lastID string) (topics []*Topic) {
 //
 // Each write raises Redis's last id. In the order of the ids, the topics that remain after a failure are still above it.
 func (c *topicCache) storeAgain(ctx context.Context, topics []*Topic) error {
+	installation, err := c.readInstallation(ctx)
+	if err != nil {
+		return err
+	}
+
 	for _, t := range topics {
+		gone, err := c.isGone(ctx, t, installation)
+		if err != nil {
+			return err
+		}
+		if gone {
+			continue
+		}
+
 		encoded, err := encodeTopic(t)
 		if err != nil {
 			return err
@@ -54,4 +67,25 @@ func (c *topicCache) storeAgain(ctx context.Context, topics []*Topic) error {
 		}
 	}
 	return nil
+}
+
+func (c *topicCache) readInstallation(ctx context.Context) (Installation, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.conn.timeout)
+	defer cancel()
+	return ReadInstallation(ctx, c.conn.redis, string(c.conn.keys))
+}
+
+// isGone reports whether a topic that looks forgotten must stay away. Redis may have been emptied, which begins a new
+// generation. In a Redis Cluster, another shard may still know of the topic's deletion.
+func (c *topicCache) isGone(ctx context.Context, t *Topic, i Installation) (bool, error) {
+	emptied := i.Incomplete() || i.Generation == "" || t.CreatedMs < i.Began().UnixMilli()
+	if emptied || i.Recovering {
+		return true, nil
+	}
+
+	deletions := &Deletions{conn: c.conn}
+	if pending, err := deletions.isPending(ctx, t.ID); pending || err != nil {
+		return pending, err
+	}
+	return deletions.isRecorded(ctx, t.ID)
 }

@@ -3,6 +3,7 @@ package production
 import (
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -25,4 +26,17 @@ func TestATopicThatOnlyTheBrokerRemembersOutlivesARewind(t *testing.T) {
 	if policy := r.setting("changelog", "cleanup.policy"); policy != "compact" || topics.Has("deleted") {
 		t.Errorf("the changelog has the policy %s, and the topics are %v", policy, topics.Names())
 	}
+}
+
+func TestFlushingARedisWithoutAStoreRemovesItsTopics(t *testing.T) {
+	t.Parallel()
+	r := newRewindRig(t, harness.StartProduction(t, harness.Profile{}))
+	r.topic("flushed", 1)
+
+	r.Redis.Do("FLUSHALL")
+	admin := r.admin()
+	redistest.Eventually(t, "the name is free", func() bool {
+		_, err := admin.CreateTopic(t.Context(), 1, 1, nil, "flushed")
+		return err == nil
+	})
 }

@@ -4,6 +4,7 @@ package krbclient
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,6 +19,9 @@ const (
 	retryPause = time.Second
 	// renewalPause is the longest time between two attempts to replace a ticket that is still valid.
 	renewalPause = time.Minute
+
+	// wrongKeyCode is found by its name, because gokrb5 returns only the text of the KDC's error.
+	wrongKeyCode = "KDC_ERR_PREAUTH_FAILED"
 )
 
 // Options say who logs in. The zero value uses the ticket that kinit has left.
@@ -152,6 +156,11 @@ func (l *Login) renew() {
 	if l.failure != nil {
 		pause = min(max(pause, retryPause), renewalPause)
 	}
+	if l.failure != nil && strings.Contains(l.failure.Error(), wrongKeyCode) {
+		l.failure = fmt.Errorf("%w: the KDC has another key, so export the keytab again", l.failure)
+		pause = renewalPause // A KDC may lock the principal after a few such attempts.
+	}
+
 	// Round drops the monotonic clock, which stands still while a machine is suspended.
 	l.renewAt = l.options.Now().Add(pause).Round(0)
 }

@@ -82,3 +82,23 @@ func TestALoginFollowsItsTicketCache(t *testing.T) {
 	_, err = krbclient.New(krbclient.Options{Principal: "billing"}).Client()
 	wantError(t, err, cache, "belongs to orders@KORVET.TEST")
 }
+
+func TestAnOutdatedKeytabIsNotTriedAgainAtOnce(t *testing.T) {
+	kdc := harness.StartKDC(t)
+	keytab := kdc.AddPrincipals("orders")
+	kdc.Admin("modprinc", "+requires_preauth", "orders")
+	kdc.RotateKeys("orders", filepath.Join(t.TempDir(), "other"))
+	now := time.Now()
+	login := krbclient.New(krbclient.Options{Keytab: keytab, Config: kdc.Config, Now: func() time.Time { return now }})
+	_, err := login.Client()
+	wantError(t, err, keytab, "export the keytab again")
+
+	kdc.RotateKeys("orders", keytab)
+	now = now.Add(50 * time.Second)
+	_, err = login.Client()
+	wantError(t, err, "export the keytab again")
+
+	now = now.Add(10 * time.Second)
+	_, err = login.Client()
+	check(t, err)
+}

@@ -70,3 +70,14 @@ func TestHTTPGetsOnlyThePasswordBesideKerberosOrIAM(t *testing.T) {
 		}
 	}
 }
+
+func TestAUserForHTTPKeepsTheKerberosLogin(t *testing.T) {
+	for _, text := range []string{Keytab + "=/k\nsasl.password=old", krb5Module + `keyTab="/k";`} {
+		p := parsed(t, text)
+		p.ClearFor("sasl.username", "shop")
+		p["sasl.username"] = "shop"
+		if p.Login() != "GSSAPI" || p.kerberosOptions().Keytab != "/k" || p["sasl.password"] != "" {
+			t.Errorf("%s: got %v", text, p)
+		}
+	}
+}

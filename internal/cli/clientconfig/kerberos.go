@@ -24,8 +24,9 @@ const (
 // impliesKerberos reports whether properties without a mechanism rely on GSSAPI, the default of Kafka's clients.
 func (p Properties) impliesKerberos() bool {
 	user, _ := p.credentials()
-	mentioned := strings.HasSuffix(p.loginModule(), "Krb5LoginModule") || cmp.Or(p[Keytab], p[Principal], p[serviceName]) != ""
-	return mentioned && user == ""
+	hasLogin := strings.HasSuffix(p.loginModule(), "Krb5LoginModule") || p[Keytab] != ""
+	mentioned := p[Principal] != "" || p[serviceName] != ""
+	return hasLogin || (mentioned && user == "")
 }
 
 func (p Properties) kerberosOptions() krbclient.Options {

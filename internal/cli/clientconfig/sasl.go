@@ -138,9 +138,18 @@ func (p Properties) Login() string {
 // other kind of login.
 func (p Properties) ClearFor(name, value string) {
 	token := name == TokenEndpoint
-	if !token && (name != "sasl.username" || value == p.Login()) {
+	user, _ := p.credentials()
+	sameUser := value == user && !p.usesOAuth()
+	if !token && (name != "sasl.username" || sameUser) {
 		return
 	}
+
+	if !token && p.onlyForKafka() { // The user is for the HTTP port, beside that login.
+		p["sasl.mechanism"] = p.mechanismName()
+		delete(p, "sasl.password")
+		return
+	}
+
 	keepMechanism := token == p.usesOAuth() && !p.onlyForKafka()
 	maps.DeleteFunc(p, func(name, _ string) bool {
 		return strings.HasPrefix(name, "sasl.") && !(keepMechanism && strings.HasPrefix(name, "sasl.mechanism"))

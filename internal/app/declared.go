@@ -142,6 +142,13 @@ func (d *declarer) report(declared *config.DeclaredTopic, t *metadata.Topic) {
 		return
 	}
 
+	for _, other := range d.tiered {
+		if t.Config.RemoteStorage && other.Name != t.Name && metadata.TableName(other.Name) == metadata.TableName(t.Name) {
+			p.log.Warn("two declared topics have the same table name, so either table gets a number: rename one topic",
+				"topics", other.Name+", "+t.Name, "table", metadata.TableName(t.Name))
+		}
+	}
+
 	for name := range declared.Configs {
 		if topicconfig.IsTableSetting(name) && !t.Config.RemoteStorage {
 			p.log.Warn("a declared setting has no effect, because the topic has no table", "topic", t.Name, "setting", name)

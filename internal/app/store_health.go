@@ -27,6 +27,10 @@ type storeHealth struct {
 // only a warning.
 func (s *storeHealth) checkAtStart(ctx context.Context) error {
 	r := &s.cfg.Storage.Remote
+	hasHDFSSettings := r.HDFS.Keytab != "" || r.HDFS.ConfDir != ""
+	if hasHDFSSettings && (r.Path == "" || r.InDataDir) {
+		s.log.Warn("korvet.storage.remote.hdfs.* applies only to backups, because " + backend.RemotePathSetting + " is not set")
+	}
 	if r.Path == "" {
 		return nil
 	}
@@ -36,6 +40,10 @@ func (s *storeHealth) checkAtStart(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s=%s: %w", backend.RemotePathSetting, r.Path, err)
 	}
+	if warning := objstore.Warning(objects); warning != "" {
+		s.log.Warn(warning)
+	}
+
 	err = s.check(ctx, objects)
 	switch {
 	case err == nil:

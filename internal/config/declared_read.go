@@ -169,6 +169,9 @@ func (d *declaration) setName(name string) error {
 	if topicconfig.Internal(name) {
 		return errors.New("an internal topic cannot be declared")
 	}
+	if d.Name != "" && d.Name != name { // The new topic would inherit the other's settings, such as its retention.
+		return fmt.Errorf("has this number already (%s): give %s an unused number", d.source.origin, name)
+	}
 
 	d.Name = name
 	return nil

@@ -70,6 +70,7 @@ func TestABadDeclarationIsNamed(t *testing.T) {
 		{"=logs-*", "a topic's name must be"},
 		{"=__consumer_offsets", "internal topic"},
 		{"=a.b|[0].name=a_b", "topic a_b: is declared twice"},
+		{"[0].name=cache|[0]=payments", "give payments an unused number"},
 		{"[0].partitions=3", "without a name"},
 		{"[0].replicas=3|[0].name=orders", "topic orders: unknown field"},
 		{"[0]=orders|[0].config.retension.ms=1d", "retention.ms"},

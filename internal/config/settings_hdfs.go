@@ -1,6 +1,9 @@
 package config
 
-import "time"
+import (
+	"strconv"
+	"time"
+)
 
 // HDFS holds what Hadoop's own settings do not say about a client.
 type HDFS struct {
@@ -32,4 +35,9 @@ func (r *Remote) validateHDFS(add problemFunc) {
 	h := &r.HDFS
 	add(h.Keytab != "" && h.Principal == "", hdfsGroup+"keytab-file", h.Keytab, "needs "+hdfsGroup+"principal")
 	add(h.Keytab == "" && h.Principal != "", hdfsGroup+"principal", h.Principal, "needs "+hdfsGroup+"keytab-file")
+}
+
+func validPortOrNone(text string) bool {
+	port, err := strconv.ParseUint(text, 10, 16)
+	return text == "" || (err == nil && port > 0)
 }

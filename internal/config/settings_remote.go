@@ -203,6 +203,8 @@ func remotePath(v any) string {
 		return "must name a bucket: the server belongs in korvet.storage.remote.s3.endpoint"
 	case u.Scheme == "hdfs" && (u.Hostname() == "" || strings.ContainsAny(u.Host, ",;") || strings.Trim(u.Path, "/") == ""):
 		return "must name a name service or one name node, and a directory: hdfs://nameservice/directory or hdfs://host:8020/directory"
+	case u.Scheme == "hdfs" && !validPortOrNone(u.Port()):
+		return "must have a port from 1 to 65535"
 	case u.Scheme == "hdfs" && strings.Contains(u.Path, ":"):
 		return "must not have a colon in the directory, which HDFS forbids"
 	case u.Scheme != "file" && u.Scheme != "s3" && u.Scheme != "gs" && u.Scheme != "hdfs":

@@ -33,6 +33,8 @@ func openHDFS(location string, o HDFS) (Store, error) {
 	return &hdfsStore{cluster: cluster, origin: "hdfs://" + authority, root: "/" + strings.Trim(dir, "/")}, nil
 }
 
+func (h *hdfsStore) warning() string { return h.cluster.Warning }
+
 func (h *hdfsStore) makePrivate() { h.cluster.Umask = 0o077 }
 
 // at calls do with the path of a location, and wraps the error.

@@ -145,3 +145,10 @@ func TestDeclaredTopicsThatAreRefusedStopTheStart(t *testing.T) {
 		}
 	}
 }
+
+func TestDeclaredTopicsWithOneTableNameGetAWarning(t *testing.T) {
+	r := startSmallRewindRig(t, declare+"=Orders::json,orders::json")
+	if logs := r.Brokers[0].Logs(); !strings.Contains(logs, `topics="Orders, orders" table=orders`) {
+		t.Error(logs)
+	}
+}

@@ -44,6 +44,8 @@ type Options struct {
 type Cluster struct {
 	// Umask applies to new files and directories. It may be changed before the first request.
 	Umask fs.FileMode
+	// Warning names a setting of Hadoop's that is only partly followed, or is empty.
+	Warning string
 
 	nameNodes   []string
 	hint        string // follows the error if no name node answers

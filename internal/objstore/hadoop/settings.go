@@ -122,14 +122,17 @@ func (c *Cluster) chooseLogin(conf hadoopconf.HadoopConf, o Options) error {
 		return errors.New("hadoop.security.authentication is kerberos, but dfs.namenode.kerberos.principal is not set")
 	}
 
-	host, _ := os.Hostname() // Without one, the principal is reported as missing from the keytab.
-	principal := strings.Replace(o.Principal, "/_HOST", "/"+strings.ToLower(host), 1)
+	principal, err := keytabPrincipal(o)
 	c.login = krbclient.New(krbclient.Options{Keytab: o.Keytab, Principal: principal})
-	if o.Keytab == "" {
-		return nil
+
+	if protection := strings.ToLower(conf[rpcProtection]); protection != "" && !strings.Contains(protection, "authentication") {
+		c.Warning = rpcProtection + "=" + protection + " covers only the name node's responses: " +
+			"korvet's requests, which hold file names but no records, are neither signed nor encrypted"
 	}
-	return checkKeytab(o.Keytab, principal)
+	return err
 }
+
+const rpcProtection = "hadoop.rpc.protection"
 
 func (c *Cluster) chooseUser() error {
 	c.client.User = os.Getenv("HADOOP_USER_NAME")
@@ -145,16 +148,38 @@ func (c *Cluster) chooseUser() error {
 	return nil
 }
 
-func checkKeytab(path, principal string) error {
-	keys, err := krbclient.ReadKeytab(path)
+// keytabPrincipal returns the principal to log in as, or "" without a keytab.
+func keytabPrincipal(o Options) (string, error) {
+	if o.Keytab == "" {
+		return "", nil
+	}
+	keys, err := krbclient.ReadKeytab(o.Keytab)
 	if err != nil {
-		return err
+		return "", err
 	}
 
+	host, _ := os.Hostname() // Without one, the principal is reported as missing from the keytab.
 	known := krbclient.Principals(keys)
-	matches := func(name string) bool { return name == principal || strings.HasPrefix(name, principal+"@") }
-	if !slices.ContainsFunc(known, matches) {
-		return fmt.Errorf("keytab %s has no key for %s, only for %s", path, principal, strings.Join(known, ", "))
+	principal, found := findPrincipal(known, o.Principal, strings.ToLower(host))
+	if !found {
+		return "", fmt.Errorf("keytab %s has no key for %s, only for %s", o.Keytab, principal, strings.Join(known, ", "))
 	}
-	return nil
+	return principal, nil
+}
+
+// findPrincipal replaces _HOST in a principal, and reports whether the result is known. Keytabs usually have a host's full
+// name, where the system gives only its first part.
+func findPrincipal(known []string, pattern, host string) (principal string, found bool) {
+	principal = strings.Replace(pattern, "/_HOST", "/"+host, 1)
+	if slices.ContainsFunc(known, func(name string) bool { return name == principal || strings.HasPrefix(name, principal+"@") }) {
+		return principal, true
+	}
+
+	service, realm, hasHost := strings.Cut(pattern, "/_HOST")
+	for _, name := range known {
+		if hasHost && strings.HasPrefix(name, service+"/"+host+".") && strings.HasSuffix(name, realm) {
+			return name, true
+		}
+	}
+	return principal, false
 }

@@ -73,3 +73,25 @@ func TestAWrongAddressIsNamed(t *testing.T) {
 	server.Close()
 	expect(ErrNoneActive)
 }
+
+func TestAShortHostNameFindsItsFullPrincipal(t *testing.T) {
+	known := []string{"korvet/a1.example.com@R", "korvet/a.example.com@OTHER", "korvet/a.example.com@R"}
+	if got, found := findPrincipal(known, "korvet/_HOST@R", "a"); !found || got != known[2] {
+		t.Errorf("host a logs in as %s: %v", got, found)
+	}
+	if got, found := findPrincipal(known, "korvet/_HOST@R", "b"); found || got != "korvet/b@R" {
+		t.Errorf("host b logs in as %s: %v", got, found)
+	}
+}
+
+func TestUnprotectedRequestsGetAWarning(t *testing.T) {
+	for protection, warns := range map[string]bool{"": false, "authentication,privacy": false, "PRIVACY": true} {
+		var c Cluster
+		err := c.chooseLogin(hadoopconf.HadoopConf{
+			"hadoop.security.authentication": "kerberos", "dfs.namenode.kerberos.principal": "nn/_HOST", rpcProtection: protection,
+		}, Options{})
+		if err != nil || (c.Warning != "") != warns {
+			t.Errorf("%s: %q, %v", protection, c.Warning, err)
+		}
+	}
+}

@@ -43,6 +43,12 @@ func (p *parts) newRewindWatcher() *rewind.Watcher {
 				return recovery.Outcome{}, p.stopIfWrongStore(err)
 			}
 
+			// This stores the topics again that the process remembers, whose leaders can then repair their logs. From the
+			// recovery file, they would come back without records.
+			if err := p.store.Topics.RefreshTopics(ctx); err != nil {
+				return recovery.Outcome{}, err
+			}
+
 			c := p.catchUp()
 			c.TableAhead = p.tableAhead.Swap(false)
 			return c.Run(ctx, answered)

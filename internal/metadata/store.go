@@ -107,7 +107,7 @@ func Open(ctx context.Context, client rueidis.Client, opt Options) (*Store, erro
 		return nil, err
 	}
 	conn := newConn(client, opt)
-	cache := newTopicCache(conn, opt.Schema)
+	cache := newTopicCache(conn, opt)
 	s := &Store{opt: opt, conn: conn, installation: newInstallationWatcher(conn, clusterID, opt)}
 	s.Cluster = newCluster(conn, cache, clusterID, opt)
 	s.Configs = newConfigs(conn, cache, opt)

@@ -17,13 +17,15 @@ import (
 type topicCache struct {
 	conn   *conn
 	schema *topicconfig.Schema
+	// inBroker is set if this process leads logs. Any other leaves forgotten topics to the brokers and the recovery file.
+	inBroker bool
 
 	mu      sync.Mutex // serializes changes of current
 	current atomic.Pointer[topicSnapshot]
 }
 
-func newTopicCache(conn *conn, schema *topicconfig.Schema) *topicCache {
-	c := &topicCache{conn: conn, schema: schema}
+func newTopicCache(conn *conn, opt Options) *topicCache {
+	c := &topicCache{conn: conn, schema: opt.Schema, inBroker: !opt.NoBroker}
 	c.current.Store(&topicSnapshot{})
 	return c
 }
@@ -108,7 +110,7 @@ func (c *topicCache) reload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if forgotten := c.snapshot().forgotten(stored.lastID); len(forgotten) > 0 {
+	if forgotten := c.snapshot().forgotten(stored.lastID); len(forgotten) > 0 && c.inBroker {
 		if err := c.storeAgain(ctx, forgotten); err != nil {
 			return err
 		}

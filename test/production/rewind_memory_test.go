@@ -4,12 +4,24 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
-	"github.com/korvet-io/korvet/test/harness"
 )
 
+func startWithoutStore(t *testing.T) *rewindRig {
+	return startSmallRewindRig(t, "--korvet.storage.remote.path=")
+}
+
+func TestATopicInTheRecoveryFileKeepsTheRecordsThatItsBrokerRemembers(t *testing.T) {
+	r := startSmallRewindRig(t)
+	r.Redis.Do("SAVE")
+	changelog := r.topic("changelog", 3)
+	r.awaitBackupOf("changelog")
+
+	r.rewind(false)
+	r.continues(changelog)
+}
+
 func TestATopicThatOnlyTheBrokerRemembersOutlivesARewind(t *testing.T) {
-	t.Parallel()
-	r := newRewindRig(t, harness.StartProduction(t, harness.Profile{}))
+	r := startWithoutStore(t)
 	r.Redis.Do("SAVE")
 	changelog := r.topic("changelog", 3, "cleanup.policy=compact")
 	r.topic("deleted", 1)
@@ -29,8 +41,7 @@ func TestATopicThatOnlyTheBrokerRemembersOutlivesARewind(t *testing.T) {
 }
 
 func TestFlushingARedisWithoutAStoreRemovesItsTopics(t *testing.T) {
-	t.Parallel()
-	r := newRewindRig(t, harness.StartProduction(t, harness.Profile{}))
+	r := startWithoutStore(t)
 	r.topic("flushed", 1)
 
 	r.Redis.Do("FLUSHALL")

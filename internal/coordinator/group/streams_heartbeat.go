@@ -27,7 +27,7 @@ func (g *Group) StreamsHeartbeat(now time.Time, img Image, req HeartbeatRequest,
 func (s *streamsGroup) heartbeatLeave(now time.Time, req *HeartbeatRequest, out *Effects) HeartbeatResponse {
 	m, err := s.lookup(MemberRef{MemberID: req.MemberID, InstanceID: req.InstanceID})
 	if err != nil {
-		return HeartbeatResponse{Err: err}
+		return HeartbeatResponse{Err: s.deferConflict(err, req.InstanceID)}
 	}
 
 	s.noteShutdown(req)
@@ -101,18 +101,27 @@ func (s *streamsGroup) checkHeartbeat(req *HeartbeatRequest) (*streamsMember, ta
 	req.Owned = report.active
 	m, err := s.find(req, s.g.set.Streams.MaxSize)
 	switch {
-	// These two errors stop the application, so they wait until the other member has shown that it exists.
-	case errors.Is(err, ErrFencedInstance) && s.static[req.InstanceID].unconfirmed:
-		err = ErrUnknownMember
-	case errors.Is(err, ErrUnreleasedInstance) && s.static[req.InstanceID].unconfirmed:
-		err = ErrLoading
 	case err != nil:
+		err = s.deferConflict(err, req.InstanceID)
 	case req.Epoch == joinEpoch:
 		err = s.checkTopology(req.Streams.Topology)
 	case owned != nil:
 		err = s.tasks.checkKnown(owned)
 	}
 	return m, report, err
+}
+
+// deferConflict replaces the errors about an instance id that stop an application, until the member that has the id has
+// shown that it exists.
+func (s *streamsGroup) deferConflict(err error, instance string) error {
+	switch holder := s.static[instance]; {
+	case holder == nil || !holder.unconfirmed:
+	case errors.Is(err, ErrFencedInstance):
+		return ErrUnknownMember
+	case errors.Is(err, ErrUnreleasedInstance):
+		return ErrLoading
+	}
+	return err
 }
 
 // checkTopology checks that a joining member can run the group's tasks. A group without members takes any topology. If no

@@ -184,6 +184,7 @@ func TestOnlyAMemberThatIsKnownToRunStopsAnother(t *testing.T) {
 
 	r.restart()
 	wantErr(t, "a running successor", r.send(threadBeat("new", 2, "p").static("i")).Err, ErrUnknownMember)
+	wantErr(t, "a leaving successor", r.send(threadBeat("new", staticLeaveEpoch, "p").static("i")).Err, ErrUnknownMember)
 	wantErr(t, "a joining successor", r.send(successor).Err, ErrLoading)
 	wantErr(t, "another topology", r.send(newVersion).Err, ErrLoading)
 

@@ -32,7 +32,7 @@ licenses() {
 
 rm -rf dist
 mkdir -p $stage/completions
-cp -R LICENSE README.md CHANGELOG.md SECURITY.md docs deploy $stage
+cp -R LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs deploy examples $stage
 licenses >$stage/THIRD_PARTY_LICENSES
 build "$host"
 read -r _ version _ < <($stage/korvet version)

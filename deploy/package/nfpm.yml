@@ -46,3 +46,4 @@ contents:
   - {src: dist/stage/*.md, dst: /usr/share/doc/korvet/}
   - {src: deploy, dst: /usr/share/doc/korvet/deploy, type: tree}
   - {src: docs, dst: /usr/share/doc/korvet/docs, type: tree}
+  - {src: examples, dst: /usr/share/doc/korvet/examples, type: tree}

@@ -187,5 +187,14 @@ func (t *localTier) undoRelocation() error {
 			return err
 		}
 	}
-	return errors.Join(os.RemoveAll(replaced), os.RemoveAll(filepath.Join(t.dir, nextFolder)))
+	return errors.Join(removeIfPresent(replaced), removeIfPresent(filepath.Join(t.dir, nextFolder)))
+}
+
+// removeIfPresent is os.RemoveAll for a file system that may be read-only, which refuses to remove even a missing path.
+func removeIfPresent(path string) error {
+	_, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return os.RemoveAll(path)
 }

@@ -1,9 +1,6 @@
 package deployed
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,12 +8,14 @@ import (
 )
 
 func TestTheMainJobOnARM64(t *testing.T) {
-	emulated := filepath.Join(t.TempDir(), "korvet")
-	script := fmt.Sprintf("#!/bin/sh\nexec qemu-aarch64 -cpu neoverse-n1 '%s' \"$@\"\n", guestFile(t, "korvet-arm64"))
-	must(t, os.WriteFile(emulated, []byte(script), 0o700))
+	const emulate = "./emulate-arm64.sh"
+	korvet := guestFile(t, "korvet-arm64")
+	duckdb := t.TempDir()
+	program.Run(t, emulate, korvet, "duckdb", "install", "--from", guestFile(t, "wheels-arm64"), "--dir", duckdb)
 
-	t.Setenv("KORVET_TEST_BINARY", emulated)
-	out := string(program.Run(t, "go", "test", "-vet=off", "-v", "-count=1", "-timeout=1h", "-run=^TestMainJob$", "../readers"))
+	t.Setenv("KORVET_TEST_BINARY", korvet)
+	t.Setenv("KORVET_TEST_DUCKDB_DIR", duckdb)
+	out := string(program.Run(t, emulate, "go", "test", "-vet=off", "-v", "-count=1", "-timeout=1h", "-run=^TestMainJob$", "../readers"))
 	t.Log(out)
 	if !strings.Contains(out, "--- PASS: TestMainJob ") {
 		t.Error("the main job did not run")

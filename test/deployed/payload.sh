@@ -75,6 +75,7 @@ cp dist/korvet_*_amd64.deb "$payload/korvet.deb"
 unpack_binary amd64 "$payload/korvet"
 unpack_binary arm64 "$guest/korvet-arm64"
 "$payload/korvet" duckdb download --index-url "$index" "$payload/wheels"
+"$payload/korvet" duckdb download --index-url "$index" --platform linux/arm64 "$guest/wheels-arm64"
 package_release b71c006c 0.6.0
 build_images
 install_from_conda_forge "$guest/node" kubernetes-node coredns

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh [OPTION...] tests the packages in dist/ and the files in deploy/ in a virtual machine. go test gets the options.
-# It needs root on an amd64 Debian, micromamba and the git history.
+# It needs root on an amd64 Debian with Linux 6.7 or later, micromamba and the git history.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # shellcheck source=scripts/packages.sh
@@ -13,6 +13,7 @@ fi
 need qemu-system-x86_64 qemu-system-x86
 need qemu-img qemu-utils
 need qemu-aarch64 qemu-user
+[[ -e /usr/aarch64-linux-gnu/lib/libstdc++.so.6 ]] || install_package libstdc++6-arm64-cross "the C++ library for arm64"
 need mmdebstrap mmdebstrap
 need dpkg-scanpackages dpkg-dev
 need mke2fs e2fsprogs

@@ -25,5 +25,8 @@ func InstalledDuckDB(t testing.TB) string {
 	if testing.Short() {
 		t.Skip("needs DuckDB")
 	}
+	if dir := os.Getenv("KORVET_TEST_DUCKDB_DIR"); dir != "" {
+		return dir
+	}
 	return filepath.Join(install(t, "readers", "cli"), "duckdb")
 }

@@ -3,8 +3,9 @@
 //
 // The environment decides what is tested:
 //
-//	KORVET_TEST_BOOTSTRAP  host:port of a broker that is already running; nothing is built or started
-//	KORVET_TEST_BINARY     a korvet binary to run; without it the one of this checkout is built
+//	KORVET_TEST_BOOTSTRAP   host:port of a broker that is already running; nothing is built or started
+//	KORVET_TEST_BINARY      a korvet binary to run; without it the one of this checkout is built
+//	KORVET_TEST_DUCKDB_DIR  the DuckDB for its brokers; without it one is installed for this machine
 //
 // and package redistest's variables say which Redis.
 package harness

@@ -25,7 +25,9 @@ services:
   redis:
     image: redis:7.2
     restart: unless-stopped
-    # A crash can tear the last append in Redis's file, and what is left of it would later displace acknowledged records.
+    # A power failure can leave zeros at the end of Redis's file, which Redis refuses to load. A whole command never ends
+    # in a zero, so they are cut off first.
+    # A crash can tear the last append in that file, and what is left of it would later displace acknowledged records.
     # Two starts without clients remove it: the first cuts the torn command, and the second the rest of its transaction.
     # redis-check-aof --fix would also discard everything after damage in the middle of the file.
     entrypoint:
@@ -33,6 +35,14 @@ services:
       - -c
       - |
         manifest=appendonlydir/appendonly.aof.manifest
+        if [ -e $$manifest ]; then
+          last=appendonlydir/$$(grep ' type i' $$manifest | tail -n 1 | cut -d ' ' -f 2)
+          ends_in_zeros() { tail -c $$1 $$last | cmp -s -n $$1 - /dev/zero; }
+          if ends_in_zeros 1; then echo "$$last ends in zeros, so its last writes are lost: cutting the zeros off"; fi
+          for bytes in 1048576 65536 4096 256 16 1; do
+            while ends_in_zeros $$bytes; do truncate -s -$$bytes $$last || exit; done
+          done
+        fi
         if [ -e $$manifest ] && ! redis-check-aof $$manifest; then
           for start in 1 2; do
             redis-server --appendonly yes --save '' --port 0 --unixsocket repair.sock --replicaof 127.0.0.1 0 &

@@ -26,6 +26,7 @@ const patience = 30 * time.Second
 func load(t *testing.T, flags ...string) *config.Config {
 	t.Helper()
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	t.Setenv("XDG_DATA_HOME", t.TempDir()) // Without Redis settings, a broker would open the user's own data.
 	c, _, err := config.Load(config.Sources{NoFile: true, Flags: append([]string{
 		"--korvet.broker.host=127.0.0.1", "--korvet.broker.port=0", "--korvet.http.host=127.0.0.1",
 		"--korvet.http.port=0",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log"
 	"net/http"
 	"os"
 	"os/exec"
@@ -35,7 +36,18 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asKorvet) != "" {
 		os.Exit(Run(os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 	}
-	os.Exit(m.Run())
+
+	// Commands that run in this process must not find the data or the demo of the user who runs the tests.
+	data, err := os.MkdirTemp("", "korvet-data-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = os.RemoveAll(data) }()
+	if err := os.Setenv("XDG_DATA_HOME", data); err != nil {
+		log.Fatal(err)
+	}
+
+	m.Run()
 }
 
 func skipIfShort(t *testing.T) {

@@ -19,7 +19,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 quick=(./internal/{storage/{partition,redisstream},app,redis/...} ./{cmd,internal}/... ./test/layout)
 system=(
   ./test/production ./internal/{iceberg/tables/...,cli,storage/live,migrate/...,objstore,tiermove}
-  ./internal/{storage/{worker/...,remote,segmentevents},recovery,erasure,health/inspect,iceberg/extcatalog}
+  ./internal/{storage/{worker/...,remote,segmentevents,tornwrite},recovery,erasure,health/inspect,iceberg/extcatalog}
   ./internal/{admin/{doctor,erase},backend,datadir}
 )
 concurrent=(
@@ -119,12 +119,15 @@ run_main_job() {
 
 # Debian's Redis has no WAITAOF. volatile-lru is the eviction policy of the large hosted services.
 run_newer_redis() {
-  local oldest older newer newest valkey status=0
+  local oldest older newer newest valkey server status=0
   oldest=$(scripts/redis-versions.sh install 6.2)
   older=$(scripts/redis-versions.sh install 7.0)
   newer=$(scripts/redis-versions.sh install 7.4)
   newest=$(scripts/redis-versions.sh install 8.8)
   valkey=$(scripts/redis-versions.sh install valkey-9.1)
+  for server in "$oldest" "$older" "$newer" "$newest" "$valkey"; do
+    KORVET_TEST_REDIS_SERVER=$server go_test ./internal/storage/tornwrite || status=$?
+  done
   KORVET_TEST_REDIS_SERVER=$newer go_test -run WaitAOF ./test/production ./test/replicated || status=$?
   KORVET_TEST_REDIS_SERVER=$newest KORVET_TEST_REDIS_POLICY=volatile-lru \
     go_test -run '^(TestMainJob|TestNoKeyCanBeEvicted|TestWritesGoOnWhenThePrimaryCrashes)$' \

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/recovery"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/storage/tornwrite"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -32,6 +33,7 @@ const (
 type guards struct {
 	*process
 	lossCheck          *lossCheck
+	sweeper            tornwrite.Sweeper
 	halt               *redisconn.Halt
 	metadata, messages *guardedRedis // the same if one Redis holds both
 	emptied            chan struct{} // capacity 1: a process without a store has found an empty Redis
@@ -48,8 +50,11 @@ type guardedRedis struct {
 	checkedAt time.Time
 }
 
-func newGuards(p *process, check *lossCheck) (*guards, error) {
+func newGuards(p *process, check *lossCheck, losses *lossRecorder) (*guards, error) {
 	g := &guards{process: p, lossCheck: check, halt: redisconn.NewHalt(), emptied: make(chan struct{}, 1)}
+	g.sweeper = tornwrite.Sweeper{
+		Namespace: p.cfg.Namespace, Log: p.log.With(componentKey, "redisstream"), OnDamage: losses.partitionDamaged,
+	}
 	g.metadata = &guardedRedis{
 		Guard: redisconn.NewGuard(g.halt, p.cfg.Namespace), usedFor: "metadata", settings: p.cfg.Redis,
 	}
@@ -77,7 +82,7 @@ func (g *guards) arm(ctx context.Context, r *guardedRedis, client rueidis.Client
 	if err != nil {
 		return err
 	}
-	x := redisconn.Expectation{Installation: found.Installation}
+	x := redisconn.Expectation{Installation: found.Installation, Prepare: g.sweeper.Sweep}
 	if g.cfg.Storage.Remote.Path == "" { // nothing could be recovered
 		x.OnEmpty = func() { wait.Notify(g.emptied) }
 	} else if err := found.MarkShards(ctx, client, g.cfg.Namespace); err != nil {
@@ -89,6 +94,15 @@ func (g *guards) arm(ctx context.Context, r *guardedRedis, client rueidis.Client
 	}
 	r.Expect(x)
 	return nil
+}
+
+// awaitSweep keeps a starting process from becoming ready while a restarted Redis is being swept. After a failure, the
+// connections for records keep trying, and refuse work until the sweep has succeeded.
+func (g *guards) awaitSweep(ctx context.Context, client rueidis.Client) {
+	err := redisconn.Prepare(ctx, client)
+	if err != nil && ctx.Err() == nil {
+		g.log.Warn("records are not served until Redis has been checked for torn writes", "error", err)
+	}
 }
 
 // watch reacts to the guards' findings until ctx ends.

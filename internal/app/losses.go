@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/tornwrite"
 )
 
 // lossInterval is how often a broker looks for a new Redis server, and stores the losses that it has found.
@@ -54,6 +55,16 @@ func (r *lossRecorder) recordsLost(l partition.Loss) {
 	r.unstored[id] = metadata.Loss{
 		ID: id, Kind: metadata.LostRecords, TimeMs: time.Now().UnixMilli(), Topic: l.Ref.Topic,
 		Partition: l.Ref.Partition, From: l.From, To: l.To, Records: l.Records, Reused: l.Reused,
+	}
+}
+
+// partitionDamaged implements tornwrite.Sweeper.OnDamage.
+func (r *lossRecorder) partitionDamaged(d tornwrite.Damage) {
+	id := fmt.Sprintf("torn:%s:%d:%d", d.Topic, d.Partition, d.End)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.unstored[id] = metadata.Loss{
+		ID: id, Kind: metadata.LostRecords, TimeMs: time.Now().UnixMilli(), Topic: d.Topic, Partition: d.Partition, To: d.End,
 	}
 }
 

@@ -105,7 +105,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err != nil {
 		return err
 	}
-	p.guards, err = newGuards(p.process, check)
+	p.guards, err = newGuards(p.process, check, p.losses)
 	if err != nil {
 		return err
 	}
@@ -138,6 +138,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err := p.guards.arm(ctx, p.guards.metadata, p.redis); err != nil {
 		return err
 	}
+	p.guards.awaitSweep(ctx, p.redis)
 	if err := p.checkDefaults(); err != nil {
 		return err
 	}

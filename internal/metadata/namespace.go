@@ -106,7 +106,7 @@ func keyType(ctx context.Context, client rueidis.Client, key string) (string, er
 var transientKeys = []string{
 	":broker:", ":storage:worker", ":storage:activity", ":storage:remote-log:",
 	":storage:table", ":storage:zdict", ":storage:scratch:", ":storage:state:", ":storage:segments:",
-	":storage:losses",
+	":storage:losses", ":storage:swept",
 }
 
 // findForeignKey returns a key that prevents claiming the namespace, or "". It ignores the keys that creating a user
@@ -114,7 +114,7 @@ var transientKeys = []string{
 func findForeignKey(ctx context.Context, client rueidis.Client, namespace string, recovery bool) (string, error) {
 	for _, node := range client.Nodes() {
 		for cursor := uint64(0); ; {
-			scan := node.B().Scan().Cursor(cursor).Match(escapeGlob(namespace) + ":*").Count(1000).Build()
+			scan := node.B().Scan().Cursor(cursor).Match(redisconn.NamespacePattern(namespace)).Count(1000).Build()
 			entry, err := node.Do(ctx, scan).AsScanEntry()
 			if err != nil {
 				return "", fmt.Errorf("scan namespace %s: %w: %w", namespace, ErrUnavailable, err)
@@ -143,8 +143,4 @@ func foreignKeyError(namespace, key, problem string) error {
 	return fmt.Errorf("check namespace %s: key %s %s and is not in korvet's format (another product's data?): "+
 		"choose another korvet.namespace or another Redis; remove the keys %s:* only if no application needs them",
 		namespace, key, problem, namespace)
-}
-
-func escapeGlob(s string) string {
-	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(s)
 }

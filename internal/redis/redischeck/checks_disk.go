@@ -31,22 +31,22 @@ func persistence(f Facts, _ Use) []Finding {
 	case fsync == "everysec":
 		found.Seen = "append-only file, appendfsync everysec: a crash or power cut loses at most two seconds"
 	case fsync == "always":
-		found.Seen = "append-only file, appendfsync always: with aof-load-truncated no, a crash or power cut loses nothing"
+		found.Seen = "append-only file, appendfsync always: a crash or power cut loses nothing"
 	default:
 		found.Seen = "append-only file"
 	}
 	return one(found)
 }
 
-// tornAppends reports a server that would keep the beginning of an append that a crash has torn. korvet repairs the files
-// of the servers that it runs itself.
-func tornAppends(f Facts, u Use) []Finding {
+// tornAppends reports a server that would keep the beginning of an append that a crash has torn. korvet protects its data
+// from that after each restart, unless the server hides its restarts.
+func tornAppends(f Facts, _ Use) []Finding {
 	loadsTornFile := f.Info["aof_enabled"] == "1" && f.Config["aof-load-truncated"] == "yes"
-	if !loadsTornFile || u.Child || u.Peers {
+	if !loadsTornFile || f.Info["run_id"] != "" {
 		return nil
 	}
 	return one(Finding{
-		Check: "torn-aof", Level: Warning, Seen: "aof-load-truncated yes",
+		Check: "torn-aof", Level: Warning, Seen: "aof-load-truncated yes, and no run_id by which korvet could notice a restart",
 		Why: "after a crash, Redis can leave half of an append in its file, which displaces acknowledged records at the " +
 			"next restart; with no, it refuses such a file until you run redis-check-aof --fix",
 		Settings: []string{"aof-load-truncated no"},

@@ -106,9 +106,12 @@ func TestEachFaultIsReportedWithItsRemedy(t *testing.T) {
 		"hidden AOF": {func(f *Facts, _ *Use) {
 			delete(f.Info, "aof_enabled")
 		}, "persistence", Warning, ""},
-		"everysec":     {config("appendfsync", "everysec"), "persistence", OK, ""},
-		"torn appends": {config("aof-load-truncated", "yes"), "torn-aof", Warning, "aof-load-truncated no"},
-		"no fsync":     {config("appendfsync", "no"), "persistence", Warning, "appendfsync everysec"},
+		"everysec": {config("appendfsync", "everysec"), "persistence", OK, ""},
+		"torn appends": {func(f *Facts, _ *Use) {
+			f.Config["aof-load-truncated"] = "yes"
+			delete(f.Info, "run_id")
+		}, "torn-aof", Warning, "aof-load-truncated no"},
+		"no fsync": {config("appendfsync", "no"), "persistence", Warning, "appendfsync everysec"},
 		"no fsync while rewriting": {
 			config("no-appendfsync-on-rewrite", "yes"), "persistence", Warning, "no-appendfsync-on-rewrite no",
 		},

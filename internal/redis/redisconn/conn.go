@@ -88,6 +88,9 @@ func (e *Endpoint) open(ctx context.Context) (*Conn, error) {
 		if err == nil {
 			err = e.check(ctx, c)
 		}
+		if err == nil {
+			err = e.prepare(ctx, c.server)
+		}
 		if err != nil {
 			_ = c.Close()
 		}

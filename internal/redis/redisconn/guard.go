@@ -1,6 +1,7 @@
 package redisconn
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -78,8 +79,12 @@ type Expectation struct {
 	// OnEmpty, if set, is called in place of halting when the installation marker is missing, and the generation is
 	// then ignored. It must not block.
 	OnEmpty func()
+	// Prepare, if set, must succeed on a primary before any new connection leads there. After a failure, the next
+	// attempt to connect calls it again.
+	Prepare func(context.Context, NewPrimary) error
 
-	seenMs *atomic.Int64
+	seenMs       *atomic.Int64
+	preparations *preparations
 }
 
 // NewGuard returns the guard of one Redis. It accepts every server until Expect is called.
@@ -89,6 +94,7 @@ func NewGuard(halt *Halt, namespace string) *Guard { return &Guard{halt: halt, n
 func (g *Guard) Expect(x Expectation) {
 	x.seenMs = new(atomic.Int64)
 	x.seenMs.Store(time.Now().UnixMilli())
+	x.preparations = &preparations{byRunID: map[string]*preparation{}}
 	g.expected.Store(&x)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,6 +35,11 @@ var shardMarkerTags = sync.OnceValue(func() (tags [shardMarkers]string) {
 
 // InstallationKey is the hash that marks a namespace as an installation's.
 func InstallationKey(namespace string) string { return namespace + ":meta" }
+
+// NamespacePattern is the pattern with which SCAN finds a namespace's keys.
+func NamespacePattern(namespace string) string {
+	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(namespace) + ":*"
+}
 
 // ShardMarkerKeys lists the copies of the installation marker in a Cluster, by slot.
 func ShardMarkerKeys(namespace string) []string {

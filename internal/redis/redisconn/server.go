@@ -2,7 +2,6 @@ package redisconn
 
 import (
 	"context"
-	"net"
 
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
@@ -10,9 +9,8 @@ import (
 // Server is a connection to one Redis server, whatever its role, for a command's few questions about that server. It
 // follows no failover, and is not safe for concurrent use.
 type Server struct {
-	socket net.Conn
-	conn   net.Conn
-	reader *resp.Reader
+	session *Session
+	runID   string
 }
 
 // DialServer connects to the server at the options' Address, or through their Dial.
@@ -23,7 +21,7 @@ func DialServer(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Server{socket: c.socket, conn: c.Conn, reader: resp.NewReader(c.Conn)}, nil
+	return &Server{session: NewSession(c.Conn, c.socket), runID: c.server.runID}, nil
 }
 
 // At returns the options for another server with the same credentials, such as a replica.
@@ -37,16 +35,18 @@ func (o Options) At(address string) Options {
 
 // Do sends a command. An error reply is returned as a resp.Error. If ctx ends, the connection is closed.
 func (s *Server) Do(ctx context.Context, command ...string) (resp.Value, error) {
-	defer context.AfterFunc(ctx, s.Close)()
-	if _, err := s.conn.Write(resp.AppendCommand(nil, command...)); err != nil {
+	replies, err := s.DoAll(ctx, command)
+	if err != nil {
 		return resp.Value{}, err
 	}
-	v, err := s.reader.Value()
-	if err != nil {
-		return v, err
-	}
-	return v, v.Err()
+	return replies[0], replies[0].Err()
+}
+
+// DoAll sends a pipeline, and returns one reply per command, error replies included. If ctx ends, the connection is
+// closed.
+func (s *Server) DoAll(ctx context.Context, commands ...[]string) ([]resp.Value, error) {
+	return s.session.exchange(ctx, commands)
 }
 
 // Close closes the connection.
-func (s *Server) Close() { _ = s.socket.Close() }
+func (s *Server) Close() { s.session.Close() }

@@ -22,11 +22,16 @@ func NewSession(conn, socket net.Conn) *Session {
 
 // Call returns one reply per command, error replies included. After an error the session is closed.
 func (s *Session) Call(ctx context.Context, limit time.Duration, commands ...[]string) ([]resp.Value, error) {
+	_ = s.conn.SetDeadline(time.Now().Add(limit))
+	return s.exchange(ctx, commands)
+}
+
+// exchange is Call without a deadline of its own.
+func (s *Session) exchange(ctx context.Context, commands [][]string) ([]resp.Value, error) {
 	var request []byte
 	for _, command := range commands {
 		request = resp.AppendCommand(request, command...)
 	}
-	_ = s.conn.SetDeadline(time.Now().Add(limit))
 	defer context.AfterFunc(ctx, s.Close)()
 	_, err := s.conn.Write(request)
 	replies := make([]resp.Value, len(commands))

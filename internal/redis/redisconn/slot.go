@@ -10,11 +10,7 @@ const Slots = 16384
 
 // Slot returns a key's hash slot: CRC-16/XMODEM of its hash tag, or of the whole key if it has none.
 func Slot(key string) int {
-	if _, rest, opened := strings.Cut(key, "{"); opened {
-		if tag, _, closed := strings.Cut(rest, "}"); closed && tag != "" {
-			key = tag
-		}
-	}
+	key = hashedPart(key)
 	var crc uint16
 	for i := range len(key) {
 		x := crc>>8 ^ uint16(key[i])
@@ -22,6 +18,24 @@ func Slot(key string) int {
 		crc = crc<<8 ^ x<<12 ^ x<<5 ^ x
 	}
 	return int(crc) % Slots
+}
+
+func hashedPart(key string) string {
+	if _, rest, opened := strings.Cut(key, "{"); opened {
+		if tag, _, closed := strings.Cut(rest, "}"); closed && tag != "" {
+			return tag
+		}
+	}
+	return key
+}
+
+// KeyBeside returns a key in the slot of another, with a prefix that has no braces.
+func KeyBeside(key, prefix string) string {
+	tag, slot := hashedPart(key), Slot(key)
+	for n := 0; strings.Contains(tag, "}") || Slot(tag) != slot; n++ { // A group's name can hold a brace, but no tag can.
+		tag = strconv.Itoa(n)
+	}
+	return prefix + ":{" + tag + "}"
 }
 
 // keySearch is how many numeric hash tags it takes to reach every slot.

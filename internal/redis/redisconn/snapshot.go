@@ -38,7 +38,7 @@ func FetchSnapshot(ctx context.Context, o Options) (io.ReadCloser, error) {
 	return struct {
 		io.Reader
 		io.Closer
-	}{content, server.socket}, nil
+	}{content, server.session.socket}, nil
 }
 
 func (s *Server) requestSnapshot(ctx context.Context) (io.Reader, error) {
@@ -51,7 +51,7 @@ func (s *Server) requestSnapshot(ctx context.Context) (io.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.conn.Write(resp.AppendCommand(nil, "SYNC")); err != nil {
+	if _, err := s.session.conn.Write(resp.AppendCommand(nil, "SYNC")); err != nil {
 		return nil, err
 	}
 	return readSnapshot(patientReader{s})
@@ -60,8 +60,8 @@ func (s *Server) requestSnapshot(ctx context.Context) (io.Reader, error) {
 type patientReader struct{ server *Server }
 
 func (r patientReader) Read(p []byte) (int, error) {
-	_ = r.server.conn.SetReadDeadline(time.Now().Add(snapshotSilence)) // The read reports a closed connection.
-	return r.server.conn.Read(p)
+	_ = r.server.session.conn.SetReadDeadline(time.Now().Add(snapshotSilence)) // The read reports a closed connection.
+	return r.server.session.conn.Read(p)
 }
 
 // readSnapshot reads the reply to SYNC up to the snapshot. That follows its length, or lies between two equal marks.

@@ -40,6 +40,8 @@ func NewGuardedScript(lua string) redisio.Script { return redisio.NewScript(guar
 
 // RunGuarded runs a script of the storage worker, and returns the first word of its reply and the rest. It returns
 // ErrDeleted if the topic was deleted or re-created, and ErrFenced if a newer worker has changed the partition.
+//
+// A script that needs two transactions replies AGAIN after the first, and is then called again.
 func (s *Store) RunGuarded(
 	ctx context.Context, sc redisio.Script, keys Keys, c Claim, more, args []string,
 ) (word string, rest []resp.Value, err error) {
@@ -54,6 +56,8 @@ func (s *Store) RunGuarded(
 	}
 	word = v.Elems[0].Str
 	switch word {
+	case "AGAIN":
+		return s.RunGuarded(ctx, sc, keys, c, more, args)
 	case "OTHER":
 		return word, nil, ErrDeleted
 	case "FENCED":

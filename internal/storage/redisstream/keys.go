@@ -1,6 +1,9 @@
 package redisstream
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Keys are the names of one partition's keys. All map to one Cluster slot, because the others have the stream's name as
 // their hash tag.
@@ -33,6 +36,14 @@ func NewKeys(namespace, topic string, partition int32) Keys {
 		Dictionaries: prefix + "zdict:" + tag,
 		prefix:       prefix,
 	}
+}
+
+// ParseLeaderKey returns the partition whose Keys.Leader is key, if there is one.
+func ParseLeaderKey(namespace, key string) (topic string, partition int32, ok bool) {
+	name, ok := strings.CutPrefix(key, namespace+":storage:leader:{"+namespace+":storage:local:")
+	topic, number, _ := strings.Cut(name, ":")
+	index, err := strconv.ParseInt(strings.TrimSuffix(number, "}"), 10, 32)
+	return topic, int32(index), ok && err == nil
 }
 
 // SlotKey implements redisio.Slotted.

@@ -17,7 +17,7 @@ var GroupsLua string
 //go:embed scripts/merge.lua
 var mergeLua string
 
-var mergeScript = NewGuardedScript(estimateLua + GroupsLua + mergeLua)
+var mergeScript = NewRestructuringScript(estimateLua + mergeLua)
 
 // Bounds of one step of a merge: a few milliseconds of Redis's time.
 const (

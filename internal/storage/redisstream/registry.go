@@ -42,6 +42,13 @@ const historyFromField = "history-from"
 // Epoch is one leader epoch and the offset it starts at.
 type Epoch = epoch.Epoch
 
+// ParseRegistry parses the reply to HGETALL of a registry. The result's other fields are not set.
+func ParseRegistry(hash resp.Value) (PartitionStatus, error) {
+	registry := PartitionStatus{Exists: true, LastSeq: BeforeFirst}
+	err := registry.parseRegistry(hash)
+	return registry, err
+}
+
 func (ps *PartitionStatus) parseRegistry(f resp.Value) error {
 	var p redisio.NumberParser
 	f.Pairs(func(field string, value resp.Value) {

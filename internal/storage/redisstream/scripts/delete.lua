@@ -31,7 +31,7 @@ for _, id in ipairs({ARGV[4], newer and newer[1]}) do
 end
 redis.call('UNLINK', KEYS[1], KEYS[3], KEYS[4])
 for k = 5, #KEYS do redis.call('UNLINK', KEYS[k]) end
-redis.call('HDEL', KEYS[2], 'owner', 'token', 'topic', 'epoch')
+redis.call('HDEL', KEYS[2], 'owner', 'token', 'topic', 'epoch', 'gap')
 local assignedTopic = string.match(f[6] or '', '%x*$') -- a later topic may have its leader epoch already
 if assignedTopic <= ARGV[2] then redis.call('HDEL', KEYS[2], 'assigned') end
 redis.call('HSET', KEYS[2], 'deleted', ARGV[2], 'floor', string.format('%.0f', floor))

@@ -2,7 +2,8 @@
 -- memory in the background. Runs after guard.lua.
 -- KEYS: 4 the segment's stream  5 its time index
 -- ARGV: 3 its number  4 its last offset  5 the offset after that
--- Returns {'OK'}, {'GONE'} (already dropped) or {'KEPT'} (its last offset differs, or its records are still needed).
+-- Returns {'OK'}, {'AGAIN'}, {'GONE'} (already dropped) or {'KEPT'} (its last offset differs, or its records are still
+-- needed).
 local field = 's:' .. ARGV[3]
 local text = redis.call('HGET', KEYS[2], field)
 if text then
@@ -11,7 +12,12 @@ if text then
   if not after(start, last) then
     local remote = redis.call('HMGET', KEYS[2], 'tiered', 'local')
     if not after(remote[1] or '0', last) then return {'KEPT'} end
-    if after(ARGV[5], remote[2] or '0') then redis.call('HSET', KEYS[2], 'local', ARGV[5]) end
+    -- The local start rises in a transaction of its own. Nothing can undo the UNLINK of a torn one, so readers must
+    -- already use the table.
+    if after(ARGV[5], remote[2] or '0') then
+      redis.call('HSET', KEYS[2], 'local', ARGV[5])
+      return {'AGAIN'}
+    end
   end
   redis.call('HDEL', KEYS[2], field, 'dense:' .. ARGV[3], 'holes:' .. ARGV[3])
 end

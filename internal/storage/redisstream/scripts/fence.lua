@@ -61,7 +61,8 @@ if not now then
   now = t[1] * 1000 + math.floor(t[2] / 1000)
 end
 local lease = tonumber(ARGV[5])
-local f = redis.call('HMGET', KEYS[2], 'owner', 'token', 'topic', 'deleted', 'floor', 'epoch', 'closed', 'assigned')
+local f = redis.call('HMGET', KEYS[2], 'owner', 'token', 'topic', 'deleted', 'floor', 'epoch', 'closed', 'assigned',
+  'gap')
 local owner, token, topic, deleted, tombstone, epoch = f[1], f[2] or '', f[3], f[4], f[5], f[6]
 if (deleted and ARGV[4] <= deleted) or (topic and ARGV[4] < topic) then return {'DELETED'} end
 if topic and ARGV[4] > topic then return {'UNFINISHED', topic} end
@@ -164,6 +165,11 @@ local floor = math.max(ms, tonumber(ARGV[6]) + 1, (owner and not sameOwner) and 
 local foundSeq, short = seq, after(ARGV[21], seq)
 if short and ARGV[22] ~= '1' then seq = ARGV[21] end
 local id = decimal(floor) .. '-' .. seq
+-- These fields are for the sweep after a restart of Redis (docs/adr/torn-writes.md). With 'fencing', it finds the state
+-- if this script is torn. An empty 'gap' asks for the ids that this fence skips, among which a torn append would appear.
+local notes = {'fencing', ARGV[3]}
+if f[9] == '' and recorded then notes = {'fencing', ARGV[3], 'gap', recorded .. ' ' .. id} end
+redis.call('HSET', KEYS[2], unpack(notes))
 -- These two commands are the fence. After XSETID, Redis rejects the XADDs of every earlier term, because their ids are
 -- too low. After RENAME, the state that such a late append writes goes to a key that nobody reads.
 redis.call('XSETID', KEYS[1], id)
@@ -216,7 +222,7 @@ end
 redis.call('HSETNX', KEYS[5], decimal(epoch), short and ARGV[21] or seq) -- this epoch starts after that sequence
 redis.call('HSET', KEYS[2], 'owner', ARGV[1], 'token', ARGV[3], 'topic', ARGV[4], 'epoch', decimal(epoch),
   'assigned', assignment)
-redis.call('HDEL', KEYS[2], 'floor', 'closed')
+redis.call('HDEL', KEYS[2], 'floor', 'closed', 'fencing')
 redis.call('PERSIST', KEYS[2]) -- version 0.2.0 gives tombstones a TTL, which must not expire the new leader hash
 return {
   'OK', decimal(floor), seq, decimal(expiry), sameOwner and 1 or 0, decimal(now), decimal(epoch), found, mismatch,

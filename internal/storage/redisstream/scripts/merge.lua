@@ -5,7 +5,8 @@
 -- KEYS: 4... each segment's stream and time index
 -- ARGV: 3 entries and 4 bytes of values to copy  5 prefix of mirrored groups
 --       6... the segments' numbers
--- Returns {'OK' or 'KEPT' (the next two cannot be merged), segments merged into their successors} or the guard's reply.
+-- Returns {'OK' or 'KEPT' (the next two cannot be merged), segments merged into their successors}, {'AGAIN'} or the
+-- guard's reply.
 local entries, bytes = tonumber(ARGV[3]), tonumber(ARGV[4])
 local tiered = redis.call('HGET', KEYS[2], 'tiered') or '0'
 
@@ -58,11 +59,15 @@ local function replace(key, by)
   if redis.call('EXISTS', by) == 1 then redis.call('RENAME', by, key) end
 end
 
+if not beginStep(ARGV[6], ARGV[#ARGV]) then return {'AGAIN'} end
 for k = 6, #ARGV - 1 do
   local to, toTimes, from, fromTimes = unpack(KEYS, 2 * k - 8, 2 * k - 5)
   local a, b = segment(ARGV[k]), segment(ARGV[k + 1])
   local word = a and b and append(from, to) or 'KEPT'
-  if word ~= 'DONE' then return {word, k - 6} end
+  if word ~= 'DONE' then
+    endStep(word == 'OK' and k == 6) -- The next step then has the same segments.
+    return {word, k - 6}
+  end
   mergeGroups(from, to, a.last)
   local times = redis.call('HGETALL', fromTimes)
   for i = 1, #times, 2 do redis.call('HSET', toTimes, times[i], times[i + 1]) end
@@ -77,4 +82,5 @@ for k = 6, #ARGV - 1 do
     table.concat({'sealed', a.base, b.last, a.firstMs, b.lastMs, largest, string.format('%.0f', size)}, ' '))
   entries = entries - 4 - math.floor(size / 65536) -- what the rest of a merge costs, in entries
 end
+endStep()
 return {'OK', #ARGV - 6}

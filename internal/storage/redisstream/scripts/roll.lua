@@ -79,11 +79,9 @@ end
 
 if ARGV[6] ~= '' then redis.call('HSET', KEYS[6], lseq, ARGV[6]) end
 local text = table.concat({'sealed', fseq, lseq, fms, lms, largest, bytes}, ' ')
-if referenced then
-  text = text .. ' ' .. referenced
-  redis.call('HDEL', KEYS[3], 'referenced')
-end
+if referenced then text = text .. ' ' .. referenced end
 redis.call('HSET', KEYS[3], 'topic', ARGV[1], 'open', string.format('%.0f', tonumber(open) + 1), 'sealed', lseq,
   's:' .. open, text)
+if referenced then redis.call('HDEL', KEYS[3], 'referenced') end -- only now, so that a torn roll hides no reference
 if ARGV[7] ~= '' then redis.call('HSET', KEYS[3], 'fence', ARGV[7]) end
 return {'OK', text}

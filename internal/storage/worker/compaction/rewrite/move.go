@@ -11,7 +11,7 @@ import (
 //go:embed scripts/compact_move.lua
 var compactMoveLua string
 
-var compactMoveScript = redisstream.NewGuardedScript(redisstream.GroupsLua + compactMoveLua)
+var compactMoveScript = redisstream.NewRestructuringScript(compactMoveLua)
 
 // StreamMove is a rewrite that needs no memory for a copy. It moves the stream's oldest entries, step by step, to a
 // sealed segment just before it, which finally takes the stream's place. A partition has at most one move. A move

@@ -30,7 +30,7 @@ var (
 	compactRemoveScript     = redisstream.NewGuardedScript(compactRemoveLua)
 	compactCheckpointScript = redisstream.NewGuardedScript(compactCheckpointLua)
 	compactResizeScript     = redisstream.NewGuardedScript(compactResizeLua)
-	compactCopyScript       = redisstream.NewGuardedScript(redisstream.GroupsLua + compactCopyLua)
+	compactCopyScript       = redisstream.NewRestructuringScript(compactCopyLua)
 )
 
 // A step can fail with these errors, with ErrDeleted or ErrFenced, or with an error of Redis. After one of these the

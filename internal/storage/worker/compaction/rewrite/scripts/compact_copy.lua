@@ -7,7 +7,8 @@
 --       9 the partition's fence token  10 the stream's last generated ID, read after the token
 --       optional: 11 ID before which to stop  12 batch to add under that ID
 -- Returns the guard's reply or one of:
---   {'MORE', last ID copied, entries copied, entries of the stream}  entries remain, or the token has changed
+--   {'MORE', last ID copied, entries copied, entries of the stream}  entries remain, the token has changed, or the
+--                                                                    replacement has only been announced
 --   {'REACHED', ...}  likewise, but all entries before ARGV[11] are copied
 --   {'DONE', entries}
 --   {'PENDING'}  native groups have too many pending entries
@@ -63,6 +64,7 @@ if entries == 0 then
 end
 local natives = groups()
 if not natives then return discard('PENDING') end
+if not beginStep(ARGV[4], ARGV[4]) then return {'MORE', last, entries, entries} end
 -- Apart from an append, only a fence raises the last ID, and a fence changes the token.
 if #redis.call('XRANGE', KEYS[5], '(' .. ARGV[10], '+', 'COUNT', 1) == 0 then
   redis.call('XSETID', KEYS[5], ARGV[10])
@@ -71,4 +73,5 @@ copyGroups(natives, KEYS[4], KEYS[5])
 redis.call('UNLINK', KEYS[4])
 redis.call('RENAME', KEYS[5], KEYS[4])
 redis.call('HDEL', KEYS[2], 'dense:' .. ARGV[4], 'holes:' .. ARGV[4])
+endStep()
 return {'DONE', entries}

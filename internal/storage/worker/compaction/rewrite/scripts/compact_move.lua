@@ -12,7 +12,7 @@
 --       11... first call only: old numbers of the source and of all later streams
 -- Returns {'MORE'}, {'REACHED'} (ARGV[8] is moved) or {'DONE'}, each followed by the open segment's number,
 -- and the first two by the numbers of entries moved and left;
--- {'CHANGED'} (no such move), {'ROLLED'} (the open segment has changed) or the guard's reply.
+-- {'AGAIN'}, {'CHANGED'} (no such move), {'ROLLED'} (the open segment has changed) or the guard's reply.
 if (redis.call('HGET', KEYS[2], 'open') or '0') ~= ARGV[3] then return {'ROLLED'} end
 local open, target = tonumber(ARGV[3]), tonumber(ARGV[4])
 local source = target + 1
@@ -20,6 +20,9 @@ local function field(prefix, number) return prefix .. string.format('%.0f', numb
 local function rename(from, to)
   if redis.call('EXISTS', from) == 1 then redis.call('RENAME', from, to) end
 end
+
+if not ARGV[11] and redis.call('HGET', KEYS[2], 'moving') ~= ARGV[4] then return {'CHANGED'} end
+if not beginStep(ARGV[11] or target, source) then return {'AGAIN'} end
 
 if ARGV[11] then
   for k = 8, #KEYS, 2 do rename(KEYS[k], KEYS[k + 1]) end
@@ -34,14 +37,13 @@ if ARGV[11] then
     end
   end
   redis.call('HSET', KEYS[2], 'open', field('', open), 'moving', ARGV[4])
-elseif redis.call('HGET', KEYS[2], 'moving') ~= ARGV[4] then
-  return {'CHANGED'}
 end
 
 local texts = redis.call('HMGET', KEYS[2], field('s:', target), field('s:', source))
 local sealed = source ~= open
 if sealed and not texts[2] or redis.call('EXISTS', KEYS[4]) == 0 then -- retention has dropped it
   redis.call('HDEL', KEYS[2], 'moving')
+  endStep()
   return {'DONE', open}
 end
 local base, last, firstMs, lastMs = string.match(texts[1] or '', '^%S+ (%d+) (%d+) (%d+) (%d+)')
@@ -68,7 +70,9 @@ repeat -- one by one: the next entry may be large
 until last and ms ~= newestMs and (moved >= maxEntries or size >= bytes)
 
 if moved > 0 then
-  redis.call('XTRIM', KEYS[4], 'MAXLEN', redis.call('XLEN', KEYS[4]) - moved)
+  -- The trim names an id, because the stream may also have a torn append's entries when Redis replays it.
+  local movedMs, movedSeq = string.match(id, '(%d+)-(%d+)')
+  redis.call('XTRIM', KEYS[4], 'MINID', field(movedMs .. '-', movedSeq + 1))
   -- A native group that has not read these entries would skip them. The target remembers where it was.
   local remembered = groupsOf(KEYS[6])
   for name, g in pairs(groupsOf(KEYS[4])) do
@@ -89,6 +93,7 @@ if not ended or stop ~= '' then
       redis.call('HSET', KEYS[2], field('s:', source), table.concat({'sealed', first, sourceLast, sourceTimes}, ' '))
     end
   end
+  endStep(true)
   return {ended and 'REACHED' or 'MORE', open, moved, redis.call('XLEN', KEYS[4])}
 end
 
@@ -118,4 +123,5 @@ else
   redis.call('HDEL', KEYS[2], field('s:', target))
   redis.call('HSET', KEYS[2], 'open', field('', open))
 end
+endStep()
 return {'DONE', open}

@@ -52,6 +52,12 @@ groups:
         annotations:
           summary: "Redis lost acknowledged records."
           description: Run korvet doctor, which names the partitions. Check Redis's persistence and replicas.
+      - alert: KorvetPossibleLossInCrash
+        expr: time() - max(korvet_storage_possible_loss_timestamp_seconds > 0) < 900
+        labels: {severity: critical}
+        annotations:
+          summary: "Redis and a broker crashed together, so acknowledged writes may be lost."
+          description: Run korvet doctor, which gives the time span. Produce again what is missing, then run korvet cluster acknowledge-losses.
       - alert: KorvetCorruptValues
         expr: increase(korvet_storage_corrupt_values_total[15m]) > 0
         labels: {severity: critical}

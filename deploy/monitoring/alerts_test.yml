@@ -42,6 +42,14 @@ tests:
           - {labels: '{alertname="KorvetMemberNotInSync"}', value: 1}
       - {expr: *firing, eval_time: 55m, exp_samples: [{labels: '{alertname="KorvetPossibleLoss"}', value: 1}]}
       - {expr: *firing, eval_time: 70m, exp_samples: []}
+  - name: a broker returns from a power failure
+    interval: 1m
+    input_series:
+      - {series: 'korvet_storage_possible_loss_timestamp_seconds{instance="a"}', values: 0x4 _x5 600x30}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 3m, exp_samples: []}
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="KorvetPossibleLossInCrash"}', value: 1}]}
+      - {expr: *firing, eval_time: 30m, exp_samples: []}
   - name: a member with another secret sees no primary, and the others keep electing
     interval: 1m
     input_series:

@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"time"
 
+	"github.com/redis/rueidis"
+
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
@@ -14,8 +16,10 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/schema/validation"
 	"github.com/korvet-io/korvet/internal/storage/consumerlag"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -38,7 +42,8 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 	shares := k.openShareGroups()
 	tables := &inspect.Live{Tier: p.tier}
 	k.handler = api.New(api.Deps{
-		Logs: reportedLogs{p.logs, p.activity}, Tier: tiering{p.memory, p.metrics.L0, p.provisioner},
+		Logs:   clientLogs{reportedLogs{p.logs, p.activity}, p.recordsClient(), p.cfg.Namespace},
+		Tier:   tiering{p.memory, p.metrics.L0, p.provisioner},
 		Groups: k.groups, Offsets: k.groups, GroupAdmin: groupAdmin{k.groups, &k.shares},
 		Configs: p.store.Configs, Loggers: loggersOf(p.log),
 		Topics: topics{p.store.Topics, p.wakeWorker}, Cluster: p.store.Cluster, Epochs: p.logs, Schema: schema,
@@ -46,6 +51,7 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 		Users: p.users, Now: time.Now, Random: rand.Reader, Log: p.log.With(componentKey, "api"),
 		Metrics: p.metrics.API, Validator: validation.New(p.schemas, p.metrics.Validation), Replicas: p.knownReplicas,
 		History: tables.History, Reports: newReports(p), Members: p.members.inSync, Primaries: p.localStore,
+		SyncRecords: p.syncRecords(),
 	}, apiSettings(&p.cfg, p.opt.Kafka))
 	k.server = server.New(server.Options{
 		Handler: k.handler, Responses: k.handler.FetchMemory(), Settings: server.NewSettings(&p.cfg),
@@ -53,6 +59,23 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 		LargestRequest: k.handler.LargestRequest,
 	})
 	return k
+}
+
+// clientLogs are the logs as Kafka's requests change them.
+type clientLogs struct {
+	reportedLogs
+	redis     rueidis.Client
+	namespace string
+}
+
+// DeleteBefore waits for the replicas and the disk, so that deleted records do not return.
+func (l clientLogs) DeleteBefore(ctx context.Context, ref partition.Ref, offset int64) (start int64, err error) {
+	stream := redisstream.StreamKey(l.namespace, ref.Topic, ref.Partition)
+	err = redisconn.Persistently(ctx, l.redis, stream, func() (err error) {
+		start, err = l.reportedLogs.DeleteBefore(ctx, ref, offset)
+		return err
+	})
+	return start, err
 }
 
 // run starts the background tasks that only a broker has. They run until ctx ends.

@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/recovery/crash"
 	"github.com/korvet-io/korvet/internal/recovery/rewind"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
@@ -53,6 +54,7 @@ type parts struct {
 	follower   *tiermove.Follower
 	refusals   *refusals
 	losses     *lossRecorder
+	crashes    *crash.Detector
 	memory     *pressure.Shards
 	members    *memberWatch
 
@@ -124,6 +126,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	metadataOptions.OffDuty = p.offDuty
 	metadataOptions.LosslessFailover = p.cfg.Redis.Peers.Enabled()
 	metadataOptions.LogServers = func() string { return p.logs.Servers() }
+	metadataOptions.RedisRun = func() string { return p.crashes.RedisRun() }
 	p.rewind = p.newRewindWatcher()
 	if p.rewind != nil {
 		metadataOptions.AwaitCatchUp = p.rewind.AwaitTopic
@@ -161,6 +164,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	p.openSchemas()
 	p.markSchemaServer(ctx, isNew)
 	p.openLogs(options)
+	p.crashes = p.newCrashDetector()
 	p.openMemory()
 	p.live = p.newLiveTables()
 	if p.cfg.Storage.Worker.Enabled {
@@ -290,6 +294,7 @@ func (p *parts) run(ctx context.Context) {
 
 // join enters the cluster and starts the roles, which run until ctx ends. The other brokers send clients here at once.
 func (p *parts) join(ctx context.Context) error {
+	p.checkPredecessor(ctx)
 	err := p.store.Join(ctx)
 	if err != nil && !errors.Is(err, metadata.ErrUnavailable) { // the heartbeats report and outlast an outage
 		return explainSuperseded(err)
@@ -298,6 +303,12 @@ func (p *parts) join(ctx context.Context) error {
 		p.worker.run(ctx)
 	}
 	if p.kafka != nil {
+		// The registration is the trace of a power failure, even of one in the first second. After an error, Redis still
+		// syncs it by itself.
+		if sync := p.syncRecords(); sync != nil {
+			_ = sync(ctx)
+		}
+		p.running.Go(func() { p.crashes.Run(ctx) })
 		p.kafka.run(ctx)
 	}
 	p.runShared(ctx)
@@ -318,6 +329,7 @@ func explainSuperseded(err error) error {
 
 // drain completes the requests in flight and releases the partitions.
 func (p *parts) drain(ctx context.Context) {
+	began := time.Now()
 	if p.kafka != nil {
 		p.kafka.drain(ctx)
 	}
@@ -325,9 +337,7 @@ func (p *parts) drain(ctx context.Context) {
 		p.log.Warn("stopping: some partitions were not released; other brokers take over when their leases expire",
 			"error", err)
 	}
-	if err := p.store.Cluster.Leave(ctx); err != nil {
-		p.log.Warn("stopping: other brokers were not notified", "error", err)
-	}
+	p.leave(ctx, began)
 }
 
 // close closes all connections. It is called after drain.

@@ -42,7 +42,7 @@ func (p *parts) recordLossyElections(ctx context.Context) {
 	for {
 		status := p.member.Status()
 		if status.LossEpoch > recorded && status.Problem == "" {
-			if err := p.store.RecordLossyElection(ctx, status.LossEpoch); err != nil {
+			if err := p.store.RecordLossyElection(ctx, status.LossEpoch, 0); err != nil {
 				p.log.Debug("cannot record a loss yet", "error", err)
 			} else {
 				recorded = status.LossEpoch

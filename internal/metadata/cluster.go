@@ -20,7 +20,10 @@ type Cluster struct {
 	topics *topicCache
 	opt    Options
 	id     string
-	self   Node // constant after identify
+
+	// These are constant after identify.
+	self        Node
+	predecessor UncleanStop
 
 	nodes      atomic.Pointer[[]Node] // the live brokers, sorted by id
 	generation atomic.Uint64          // see MembershipGeneration
@@ -75,7 +78,7 @@ func (c *Cluster) identify(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("register broker %d: %w", c.opt.BrokerID, err)
 	}
-	var previous Node
+	var previous registration
 	if old := text(reply, 1); old != "" {
 		if err := json.Unmarshal([]byte(old), &previous); err != nil {
 			return fmt.Errorf("register broker %d: decode its entry in %s: %w",
@@ -88,6 +91,7 @@ func (c *Cluster) identify(ctx context.Context) error {
 	}
 	c.self = Node{ID: c.opt.BrokerID, BootID: boot, Host: c.opt.Host, Port: c.opt.Port, Listeners: c.opt.Listeners}
 	c.self.OwnHosts = c.opt.OwnHosts
+	c.predecessor = UncleanStop{Node: previous.Node, RedisRun: previous.RedisRun}
 	return nil
 }
 
@@ -120,7 +124,7 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 
 	self := c.self
 	self.Format, self.MaxFormat = format, NewestFormat
-	entry, err := json.Marshal(registration{Node: self, Dead: c.deadBrokers()})
+	entry, err := json.Marshal(registration{Node: self, Dead: c.deadBrokers(), RedisRun: c.opt.RedisRun()})
 	if err != nil {
 		return fmt.Errorf("encode broker: %w", err)
 	}

@@ -23,6 +23,8 @@ const (
 	RedisRewound = "rewind"
 	// LossyElection is an election in a replicated cluster whose winner may have lacked acknowledged writes.
 	LossyElection = "election"
+	// Crash is a restart of Redis that may have cost writes, and that a broker did not outlive.
+	Crash = "crash"
 )
 
 // Loss is a loss of acknowledged data. It stays in korvet:storage:losses until an operator acknowledges it.
@@ -30,6 +32,8 @@ type Loss struct {
 	ID     string `json:"id"`
 	Kind   string `json:"kind"`
 	TimeMs int64  `json:"time_ms"` // when a broker noticed it
+	// SinceMs is a time before which nothing was lost, or 0 if none is known.
+	SinceMs int64 `json:"since_ms,omitempty"`
 
 	// These describe LostRecords.
 	Topic     string `json:"topic,omitempty"`
@@ -39,7 +43,7 @@ type Loss struct {
 	Records   int64  `json:"records"`
 	Reused    bool   `json:"offsets_reused,omitempty"`
 
-	// These describe RedisRewound.
+	// These describe RedisRewound, and Brokers also Crash.
 	Redis string `json:"redis,omitempty"`
 	// Brokers did not outlive it, so nobody has restored or counted what their partitions lost.
 	Brokers []int32 `json:"brokers,omitempty"`
@@ -72,10 +76,12 @@ func (s *Store) RecordLoss(ctx context.Context, loss Loss) error {
 }
 
 // RecordLossyElection stores the possible loss of an election epoch, unless that of this or a later one was ever
-// stored.
-func (s *Store) RecordLossyElection(ctx context.Context, epoch int64) error {
+// stored. sinceMs is for Loss.SinceMs, and is added to a stored loss that lacks it.
+func (s *Store) RecordLossyElection(ctx context.Context, epoch, sinceMs int64) error {
 	number := strconv.FormatInt(epoch, 10)
-	loss := Loss{ID: "election:" + number, Kind: LossyElection, TimeMs: time.Now().UnixMilli(), ElectionEpoch: epoch}
+	loss := Loss{
+		ID: "election:" + number, Kind: LossyElection, TimeMs: time.Now().UnixMilli(), SinceMs: sinceMs, ElectionEpoch: epoch,
+	}
 	entry, err := json.Marshal(loss)
 	if err != nil {
 		return fmt.Errorf("encode loss: %w", err)

@@ -14,7 +14,7 @@ func TestALossyElectionIsRecordedOnceEvenInAFullRedis(t *testing.T) {
 	redis.Do("CONFIG", "SET", "maxmemory", "1")
 	record := func(epoch int64, want ...int64) []Loss {
 		t.Helper()
-		if err := s.RecordLossyElection(t.Context(), epoch); err != nil {
+		if err := s.RecordLossyElection(t.Context(), epoch, 0); err != nil {
 			t.Fatal(err)
 		}
 		losses, err := ReadLosses(t.Context(), s.conn.redis, "korvet")

@@ -48,6 +48,8 @@ type registration struct {
 	Node
 	// Dead lists the registered brokers that this one has declared dead. Versions before 0.7.0 never set it.
 	Dead []int32 `json:"dead,omitempty"`
+	// RedisRun is from Options. Versions before 0.8.0 never set it.
+	RedisRun string `json:"redis_run,omitempty"`
 }
 
 // reading is the content of korvet:broker:nodes at one moment.
@@ -66,6 +68,7 @@ func (r reading) age(n Node) time.Duration {
 // heartbeat is a broker's last heartbeat.
 type heartbeat struct {
 	node          Node
+	redisRun      string
 	local         time.Time
 	server        redisconn.Identity // the last one that had it
 	outagesBefore int                // outages.count when it was first read
@@ -111,6 +114,7 @@ func (m *membership) heartbeatsIn(r reading) map[int32]heartbeat {
 		}
 		beat.dead = beat.dead || r.missedUpgrade(n, m.stale)
 		beat.node = n
+		beat.redisRun = entry.RedisRun
 		beat.server = r.server
 		beats[n.ID] = beat
 	}

@@ -45,6 +45,9 @@ var nodeBootLua string
 //go:embed scripts/node_list.lua
 var nodeListLua string
 
+//go:embed scripts/node_checked.lua
+var nodeCheckedLua string
+
 //go:embed scripts/node_leave.lua
 var nodeLeaveLua string
 
@@ -69,11 +72,11 @@ var lossElectionLua string
 // scripts holds the Lua scripts. They run by SHA, and are sent in full if Redis does not know them. Each uses a single
 // key, so it works in a Redis Cluster.
 type scripts struct {
-	layout, configAlter, lossAdd, lossElection                       *rueidis.Lua
-	topicPrepare, topicCreate, topicAlter, topicRestore, topicRemove *rueidis.Lua
-	deletionList, deletionRecord, deletionSchedule, deletionExpired  *rueidis.Lua
-	nodeRead, nodeBoot, nodeHeartbeat, nodeList, nodeLeave           *rueidis.Lua
-	tableReserve, tableCover, tableDrop, tableForget                 *rueidis.Lua
+	layout, configAlter, lossAdd, lossElection                          *rueidis.Lua
+	topicPrepare, topicCreate, topicAlter, topicRestore, topicRemove    *rueidis.Lua
+	deletionList, deletionRecord, deletionSchedule, deletionExpired     *rueidis.Lua
+	nodeRead, nodeBoot, nodeHeartbeat, nodeList, nodeLeave, nodeChecked *rueidis.Lua
+	tableReserve, tableCover, tableDrop, tableForget                    *rueidis.Lua
 }
 
 func newScripts() scripts {
@@ -94,6 +97,7 @@ func newScripts() scripts {
 		nodeBoot:       rueidis.NewLuaScript(nodeBootLua),
 		nodeList:       rueidis.NewLuaScript(nodeListLua),
 		nodeLeave:      rueidis.NewLuaScript(nodeLeaveLua),
+		nodeChecked:    rueidis.NewLuaScript(nodeCheckedLua),
 		tableReserve:   rueidis.NewLuaScript(tableReserveLua),
 		tableCover:     rueidis.NewLuaScript(tableCoverLua),
 		tableDrop:      rueidis.NewLuaScript(tableDropLua),

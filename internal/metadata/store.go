@@ -48,6 +48,8 @@ type Options struct {
 	LosslessFailover bool
 	// LogServers, if set, identifies the Redis servers that hold the logs now.
 	LogServers func() string
+	// RedisRun, if set, names the period in which Redis has kept every write. Heartbeats carry it for UncleanStop.
+	RedisRun func() string
 
 	Schema *topicconfig.Schema
 	Log    *slog.Logger
@@ -64,6 +66,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.LogServers == nil {
 		o.LogServers = func() string { return "" }
+	}
+	if o.RedisRun == nil {
+		o.RedisRun = func() string { return "" }
 	}
 	if o.AwaitCatchUp == nil {
 		o.AwaitCatchUp = func(context.Context, string) error { return nil }

@@ -12,6 +12,7 @@ type Storage struct {
 	writeMessages, writeBytes     prometheus.Counter
 	readBytes, fences             *prometheus.CounterVec
 	truncations, truncatedRecords prometheus.Counter
+	possibleLoss                  prometheus.Gauge
 	corruptValues                 prometheus.Counter
 	remoteReads                   *prometheus.CounterVec
 	remoteBytes                   prometheus.Counter
@@ -37,6 +38,8 @@ func newStorage(r *registry, topics *topicSeries) *Storage {
 			"Times that Redis lost records from the end of a log.").WithLabelValues(),
 		truncatedRecords: r.counter("korvet_storage_truncated_records_total",
 			"Acknowledged records that Redis lost and that could not be stored again.").WithLabelValues(),
+		possibleLoss: r.gauge("korvet_storage_possible_loss_timestamp_seconds",
+			"When this broker last found that Redis may have lost a crashed broker's writes, or 0.").WithLabelValues(),
 		corruptValues: r.counter("korvet_storage_corrupt_values_total",
 			"Reads that stopped at a corrupt value or a missing zstd dictionary.").WithLabelValues(),
 		remoteReads: r.counter("korvet_storage_remote_reads_total",
@@ -80,6 +83,9 @@ func (s *Storage) Truncated(records int64) {
 	s.truncations.Inc()
 	s.truncatedRecords.Add(float64(records))
 }
+
+// PossibleLoss records when the trace of a crash was found. A counter would not do: it would rise before the first scrape.
+func (s *Storage) PossibleLoss(found time.Time) { s.possibleLoss.Set(float64(found.Unix())) }
 
 // ValueCorrupt counts a read that stopped at a value that cannot be decoded.
 func (s *Storage) ValueCorrupt() { s.corruptValues.Inc() }

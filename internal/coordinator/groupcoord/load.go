@@ -86,7 +86,7 @@ func (e *entry) read() (loadedGroup, error) {
 		return r, fmt.Errorf("claim group %q: %w", e.name, err)
 	}
 	// Start the sessions only now: claiming may be slow, and no heartbeats are served meanwhile.
-	r.group, err = group.Restore(e.name, e.c.settingsOf(e.name), found.Group, e.c.Now())
+	r.group, err = group.Restore(e.name, e.c.settingsOf(e.name), found.Group, e.sessionStart(&found))
 	if err != nil {
 		// Members can rejoin, but the group must keep its offsets and remain deletable.
 		e.c.Log.Error("cannot read the members of a group: they have to join again", "group", e.name, "error", err)

@@ -22,6 +22,7 @@ const (
 	fieldGeneration  = ":gen"
 	fieldWriters     = ":writers"
 	fieldGroup       = ":group"
+	fieldRejoin      = ":rejoin"
 	memberPrefix     = "m:"
 )
 

@@ -175,7 +175,7 @@ func TestFullRedisRefusesGrowthAndAcceptsRemovals(t *testing.T) {
 	mustStore(t, s.Save(t.Context(), "g", token,
 		&group.Changes{Generation: 2, Group: []byte("empty"), Gone: []string{"m", "n"}}))
 	token, l = claimed(t, s, "g")
-	want := Loaded{group.Stored{Generation: 2, Group: []byte("empty")}, []Offset{someOffset(1, 1)}, nil, nil}
+	want := Loaded{group.Stored{Generation: 2, Group: []byte("empty")}, []Offset{someOffset(1, 1)}, nil, nil, false}
 	if !reflect.DeepEqual(l, want) {
 		t.Errorf("found %+v, want %+v", l, want)
 	}

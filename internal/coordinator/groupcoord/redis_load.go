@@ -88,6 +88,8 @@ func (l *loader) member(field, value string) {
 		l.loaded.Group.Members = map[string][]byte{id: []byte(value)}
 	case isMember:
 		l.loaded.Group.Members[id] = []byte(value)
+	case field == fieldRejoin:
+		l.loaded.Rejoin = true
 	case field == fieldGroup:
 		l.loaded.Group.Group = []byte(value)
 	case field == fieldGeneration:

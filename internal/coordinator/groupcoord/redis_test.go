@@ -117,7 +117,7 @@ func TestClaimLoadsStateOfEarlierClaim(t *testing.T) {
 			Members: map[string][]byte{"m-2": {}, ":gen": {0, 255}, "m-3": []byte("three")},
 		},
 		[]Offset{someOffset(0, 7), extreme},
-		nil, nil,
+		nil, nil, false,
 	}
 	if !reflect.DeepEqual(l, want) {
 		t.Errorf("found %+v, want %+v", l, want)
@@ -263,7 +263,7 @@ func TestGroupsMayHaveAnyName(t *testing.T) {
 		want := Loaded{
 			group.Stored{Generation: int32(i), Group: []byte(name), Members: map[string][]byte{name: []byte("1")}},
 			[]Offset{someOffset(0, int64(i))},
-			nil, nil,
+			nil, nil, false,
 		}
 		if !reflect.DeepEqual(l, want) {
 			t.Errorf("group %q: %+v, want %+v", name, l, want)

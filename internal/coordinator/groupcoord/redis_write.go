@@ -50,7 +50,7 @@ func (s *RedisStore) Save(ctx context.Context, name string, t Token, c *group.Ch
 		return fmt.Errorf("save generation of group %q: %w", name, refused(err))
 	}
 
-	w = newWrite(t, 2+len(c.Members), len(c.Gone))
+	w = newWrite(t, 2+len(c.Members), 1+len(c.Gone))
 	w.allowWhenFull = len(c.Members) == 0
 	w.set(fieldGeneration, generation)
 	if c.Group != nil {
@@ -62,6 +62,7 @@ func (s *RedisStore) Save(ctx context.Context, name string, t Token, c *group.Ch
 	for _, id := range c.Gone {
 		w.remove(memberPrefix + id)
 	}
+	w.remove(fieldRejoin)
 	stale, err = s.write(ctx, s.groupKey(name), w)
 	if err == nil && stale {
 		err = fmt.Errorf("claimed by another coordinator after generation %s was stored", generation)

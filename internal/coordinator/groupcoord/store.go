@@ -51,4 +51,5 @@ type Loaded struct {
 	Offsets []Offset
 	Pending []PendingOffset // may contain duplicates
 	Writers Writers
+	Rejoin  bool // see RequireRejoin; the next Save clears it
 }

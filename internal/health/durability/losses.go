@@ -11,7 +11,15 @@ import (
 
 // Describe says in one line what was lost.
 func Describe(l metadata.Loss) string {
-	when := time.UnixMilli(l.TimeMs).UTC().Format("2006-01-02 15:04:05 UTC")
+	when := formatTime(l.TimeMs)
+	if l.SinceMs > 0 {
+		when = formatTime(l.SinceMs) + " to " + when
+	}
+
+	if l.Kind == metadata.Crash {
+		return fmt.Sprintf("%s: Redis restarted and brokers %v did not stop cleanly, as in a power failure, so records "+
+			"and commits of that time may be lost, and their offsets reused", when, l.Brokers)
+	}
 	if l.Kind == metadata.LossyElection {
 		return fmt.Sprintf("%s: no member was known to have every acknowledged write in the election of epoch %d, so "+
 			"the last records, commits and changes before it may be lost", when, l.ElectionEpoch)
@@ -35,6 +43,8 @@ func Describe(l metadata.Loss) string {
 	}
 	return text
 }
+
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // Serious reports whether records are lost, or nobody could check that they are not.
 func Serious(l metadata.Loss) bool { return l.Kind != metadata.RedisRewound || len(l.Brokers) > 0 }

@@ -234,6 +234,7 @@ func (f *fetch) watch() {
 // finish sends the response.
 func (f *fetch) finish() {
 	f.end()
+	f.awaitDisk()
 	f.reauthorize()
 	f.handler.throttle.charge(f.call, f.meter, f.bytes)
 	f.recordMetrics()

@@ -95,6 +95,12 @@ func Servers(c rueidis.Client) string {
 	return id.RunID + id.ReplID
 }
 
+// AnySilent reports whether one of a client's primaries neither responds nor refuses connections.
+func AnySilent(c rueidis.Client) bool {
+	own, ok := c.(*client)
+	return ok && own.topology.find((*Endpoint).Silent) != nil
+}
+
 // NewClient connects a rueidis client for commands that are few and small. timeout bounds one command.
 func NewClient(o Options, timeout time.Duration) (rueidis.Client, error) {
 	o.dropSilent = o.Cluster // callers such as the heartbeat go from shard to shard, and must not be held up by one

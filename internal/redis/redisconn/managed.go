@@ -48,5 +48,8 @@ func Persistently(ctx context.Context, c rueidis.Client, key string, write func(
 	if err := Durably(ctx, c, key, write); err != nil {
 		return err
 	}
+	if managedOf(c) == nil {
+		ReplicasOf(c).traceChange(ctx, key)
+	}
 	return Sync(ctx, c)
 }

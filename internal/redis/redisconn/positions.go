@@ -1,6 +1,9 @@
 package redisconn
 
-import "sync"
+import (
+	"context"
+	"sync"
+)
 
 // positions holds the highest confirmed value of each replication counter. Replication is ordered, so a server with a
 // lower one has lost confirmed writes. It is safe for concurrent use.
@@ -34,4 +37,32 @@ func (p *positions) rewound(key string, server Identity, value int64) bool {
 	}
 	delete(p.byKey, key)
 	return true
+}
+
+// traceChange raises the replication counter after a change of key that neither replicas nor a disk have confirmed. If
+// Redis restarts without that change, Durability.OnRewind then reports it. r may be nil.
+func (r *Replicas) traceChange(ctx context.Context, key string) {
+	if r == nil || r.topology.opts.Durability.OnRewind == nil {
+		return
+	}
+	w := r.waiter(r.topology.Owner(key))
+	if w == nil || w.awaited() {
+		return
+	}
+
+	// The change is made, so a failure here must not fail it.
+	tracker := w.replicaTracker
+	_ = tracker.withConn(ctx, func() error {
+		conn := &tracker.conn
+		if conn.identity != tracker.state.Load().identity { // The earlier position must be compared before it is replaced.
+			if err := tracker.countConnected(ctx); err != nil {
+				return err
+			}
+		}
+		replies, err := conn.call(ctx, []string{"EVAL", counterLua, "1", conn.key})
+		if err == nil && replies[0].Err() == nil {
+			r.positions.confirm(conn.key, conn.identity, replies[0].Int)
+		}
+		return err
+	})
 }

@@ -23,7 +23,7 @@ const (
 	joinWait = 2 * time.Second
 )
 
-// replicaTracker keeps the replicaState of one primary current. It sends no command while the primary has no replicas
+// replicaTracker keeps the replicaState of one primary current. It counts only once on a server that has no replicas
 // and should have none. It is safe for concurrent use.
 type replicaTracker struct {
 	topology  *Topology
@@ -68,7 +68,7 @@ func (r *replicaTracker) track(ctx context.Context) {
 	for {
 		s := r.state.Load()
 		unused := s.counted() && s.known == 0 && s.inSync == 0 && !r.endpoint.hasReplicas.Load()
-		if !unused {
+		if !unused || s.identity != r.endpoint.Identity() {
 			_ = r.count(ctx) // writes report why they fail
 		}
 		interval := countInterval

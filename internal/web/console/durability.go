@@ -39,7 +39,9 @@ func (o *overview) LossNotice() *lossNotice {
 	for _, loss := range losses[:min(len(losses), shownLosses)] {
 		n.Lines = append(n.Lines, durability.Describe(loss))
 	}
-	n.Certain = slices.ContainsFunc(losses, func(l metadata.Loss) bool { return l.Kind != metadata.LossyElection })
+	n.Certain = slices.ContainsFunc(losses, func(l metadata.Loss) bool {
+		return l.Kind != metadata.LossyElection && l.Kind != metadata.Crash
+	})
 	n.More = len(losses) - len(n.Lines)
 	return n
 }

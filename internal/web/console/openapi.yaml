@@ -436,6 +436,7 @@ components:
         partition: {type: integer}
         records: {format: int64, type: integer}
         redis: {type: string}
+        since_ms: {format: int64, type: integer}
         time_ms: {format: int64, type: integer}
         to: {format: int64, type: integer}
         topic: {type: string}

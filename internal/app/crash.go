@@ -1,0 +1,101 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
+	"github.com/korvet-io/korvet/internal/health/durability"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/recovery/crash"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+)
+
+// jointStopWindow is how long before a broker's stop its Redis may have gone for both to count as one shutdown.
+const jointStopWindow = 10 * time.Second
+
+func (p *parts) newCrashDetector() *crash.Detector {
+	d := &crash.Detector{
+		Cluster: p.store.Cluster, Redis: []crash.Redis{crashRedis(p.cfg.Redis, p.redis)},
+		OneServer:        p.messages == nil && !p.cfg.Redis.Cluster,
+		StoppedWithRedis: p.owner.stoppedWithRedis, Record: p.recordCrash,
+		RejoinGroups: func(ctx context.Context) error {
+			return groupcoord.RequireRejoin(ctx, p.redis, p.cfg.Namespace, p.cfg.Redis.Timeout)
+		},
+		Timeout: p.cfg.Redis.Timeout, Log: p.log,
+	}
+	if p.messages != nil {
+		d.Redis = append(d.Redis, crashRedis(p.cfg.Messages, p.messages))
+	}
+	return d
+}
+
+func crashRedis(settings config.Redis, client rueidis.Client) crash.Redis {
+	switch managed := settings.Managed.(type) {
+	case nil:
+		return crash.External{Client: client, WaitAOF: settings.WaitAOF}
+	case *redisproc.Files:
+		return crash.Managed(sync.OnceValue(managed.Mount))
+	default:
+		return crash.Managed(func() string {
+			timeline, _ := managed.Timeline(context.Background()) // A member answers from its memory.
+			return timeline
+		})
+	}
+}
+
+// checkPredecessor runs before this broker's registration replaces that of its previous process.
+func (p *parts) checkPredecessor(ctx context.Context) {
+	err := p.crashes.CheckPredecessor(ctx)
+	if err != nil && ctx.Err() == nil {
+		p.log.Warn("this broker did not stop cleanly, and cannot check yet whether Redis has lost its last writes",
+			"error", err)
+	}
+}
+
+// recordCrash implements crash.Detector.Record. In a replicated cluster the loss is that of an election, which the crash
+// gives its beginning.
+func (p *parts) recordCrash(ctx context.Context, loss metadata.Loss) error {
+	if p.member != nil {
+		return p.store.RecordLossyElection(ctx, p.member.Status().LossEpoch, loss.SinceMs)
+	}
+
+	p.log.Error("acknowledged writes may be lost: korvet doctor reports this until you acknowledge it",
+		"loss", durability.Describe(loss))
+	p.metrics.Storage.PossibleLoss(time.UnixMilli(loss.TimeMs))
+	err := p.store.RecordLoss(ctx, loss)
+	if errors.Is(err, redisconn.ErrNotDurable) { // It precedes the removal of its trace, so no failover loses both.
+		return nil
+	}
+	return err
+}
+
+// leave removes this broker's registration. A machine that shuts down can stop Redis first, and the registration would
+// then pass for the trace of a crash. That Redis has closed its connections, whereas one without power is silent.
+func (p *parts) leave(ctx context.Context, stopBegan time.Time) {
+	err := p.store.Cluster.Leave(ctx)
+	if err == nil {
+		return
+	}
+	p.log.Warn("stopping: other brokers were not notified", "error", err)
+
+	heartbeat, age := p.store.Cluster.LastHeartbeat()
+	stoppedTogether := age-time.Since(stopBegan) < jointStopWindow
+	if stoppedTogether && !redisconn.AnySilent(p.redis) {
+		p.owner.noteStopWithRedis(heartbeat)
+	}
+}
+
+// syncRecords implements api.Deps.SyncRecords. It is nil unless one machine holds the only copy of the records.
+func (p *parts) syncRecords() func(context.Context) error {
+	if _, isChild := p.cfg.Redis.Managed.(*redisproc.Files); !isChild || p.messages != nil {
+		return nil
+	}
+	return func(ctx context.Context) error { return redisconn.Sync(ctx, p.redis) }
+}

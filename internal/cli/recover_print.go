@@ -97,7 +97,7 @@ func (r *recovered) printState(out io.Writer) {
 				moved++
 			}
 		}
-		fmt.Fprintf(out, "group %s: %s; %s written, %d of them moved to the end of the log\n",
+		fmt.Fprintf(out, "group %s: %s; %s written, %d of them moved to the start or the end of the log\n",
 			escape.Line(g.Name), g.Action, count(len(g.Offsets), "offset"), moved)
 	}
 }

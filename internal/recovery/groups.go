@@ -31,7 +31,7 @@ type Offset struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
-	// Committed is the offset that the group had committed. It differs if the records in between are lost.
+	// Committed is the offset that the group had committed. It differs if the records in between are gone.
 	Committed int64 `json:"committed"`
 	saved     recoveryfile.Offset
 }
@@ -97,25 +97,25 @@ func planGroup(name string, committed []groupcoord.Offset, saved []recoveryfile.
 		if t == nil || o.Partition < 0 || int(o.Partition) >= len(t.Logs) {
 			continue
 		}
-		if offset := t.Logs[o.Partition].clamp(o.Offset); g.Action == Restore || offset != o.Offset {
+		offset := t.Logs[o.Partition].clamp(o.Offset)
+		if g.Action == Restore || offset != o.Offset {
 			g.Offsets = append(g.Offsets, Offset{t.Name, o.Partition, offset, o.Offset, o})
 		}
 	}
 	return g
 }
 
-// clamp moves a commit to the end of the recovered log if it is above it, or if the log is empty. The consumer would
-// otherwise skip new records, or be reset.
+// clamp moves a commit into the recovered log. Above the end, the consumer would skip new records. Below the start, it
+// would be reset, by default to the end. A negative commit names no offset.
 func (l *Log) clamp(offset int64) int64 {
 	start, end := l.Start, l.End
 	if l.kept != nil {
 		start, end = l.kept.Start, l.kept.End
 	}
-	inEmptyLog := offset >= 0 && start == end
-	if offset > end || inEmptyLog {
-		return end
+	if offset < 0 {
+		return offset
 	}
-	return offset
+	return min(max(offset, start), end)
 }
 
 func (g *Group) restore(ctx context.Context, store *groupcoord.RedisStore) error {

@@ -83,11 +83,12 @@ type Log struct {
 	// Lost counts the offsets that the backup lists but no table holds.
 	Lost int64 `json:"lost"`
 
-	noRecords bool                 // End is not the end of a table
-	kept      *recoveryfile.Bounds // of the log that Redis still has
-	trimmed   int64                // see recoveryfile.Bounds
-	lastMs    uint64
-	epochs    epoch.History
+	noRecords   bool                 // End is not the end of a table
+	kept        *recoveryfile.Bounds // of the log that Redis still has
+	storedStart int64                // the log start in the table, which can be below its first row
+	trimmed     int64                // see recoveryfile.Bounds
+	lastMs      uint64
+	epochs      epoch.History
 }
 
 // Left is a table that is not restored.
@@ -172,7 +173,7 @@ func topicOf(ctx context.Context, f *remote.Found) (Topic, error) {
 
 func logOf(partition int32, s *tables.State, all *manifest.Files, hidden *manifest.Hidden) Log {
 	end, files := s.Ends[partition], all.Data[partition]
-	l := Log{Partition: partition, End: end, Action: Restore, epochs: s.Epochs[partition]}
+	l := Log{Partition: partition, End: end, Action: Restore, epochs: s.Epochs[partition], storedStart: s.Starts[partition]}
 	l.Start = s.LogStart(partition, files)
 	for _, f := range manifest.Extents(files) {
 		l.Records += min(f.Rows, max(0, f.Last+1-l.Start))

@@ -94,7 +94,9 @@ func (a *attempt) forgotten(
 
 		// A commit in Redis is replaced only if it is known to be the earlier one. It may have been made after the
 		// rewind by a broker with a slow clock, and replacing it could make the group skip records.
-		if exists && !fork.Outdated(&stored, &saved) {
+		// The exception is a commit below the log start, to which the backup's offset was raised: its group would be reset.
+		stranded := o.Committed < o.Offset && stored.Offset >= 0 && stored.Offset < o.Offset
+		if exists && !stranded && !fork.Outdated(&stored, &saved) {
 			if stored.CommitMs < saved.CommitMs {
 				doubtful++
 			}
@@ -167,13 +169,16 @@ func (a *attempt) readSurviving(ctx context.Context, t *Topic, saved []recoveryf
 		if int(p) < len(saved) && saved[p].NextEpoch > 0 {
 			lastEpoch = saved[p].NextEpoch - 1
 		}
-		end := max(log.LogStart, endAt(&log, lastEpoch))
+		start := log.LogStart
+		end := max(start, endAt(&log, lastEpoch))
 
-		// Records that Redis has lost survive in the table, unless the log has diverged from it.
+		// Records that Redis has lost survive in the table, unless the log has diverged from it. The log's leader
+		// takes the table's start too.
 		if table != nil && table.Err == nil && agree(&log, table.State.Ends[p], table.State.Epochs[p]) {
+			start = max(start, table.State.Starts[p])
 			end = max(end, table.State.Ends[p])
 		}
-		t.Logs = append(t.Logs, Log{Partition: p, kept: &recoveryfile.Bounds{Start: log.LogStart, End: end}})
+		t.Logs = append(t.Logs, Log{Partition: p, kept: &recoveryfile.Bounds{Start: start, End: end}})
 	}
 	return nil
 }

@@ -112,7 +112,10 @@ func (t *Topic) merge(saved recoveryfile.Topic, b *Backup) {
 	for i, known := range saved.Logs {
 		l := &t.Logs[i]
 		l.Lost = max(0, known.End-max(l.End, known.Start))
-		l.Start = max(l.Start, known.Start)
+
+		// A log can begin with offsets that have no row, such as an aborted transaction. Starting it at the first row
+		// would reset the consumers that are positioned there.
+		l.Start = max(l.storedStart, known.Start)
 		l.trimmed = known.Trimmed
 		if l.Start > l.End { // records were deleted before they were copied
 			l.End = l.Start

@@ -146,7 +146,8 @@ func (m *Maintainer) retentionStart(
 			// A table that ends earlier has lost records. They have not expired, and a repair may recover them.
 			startByTime = min(status.LocalStart, s.Ends[p.Ref.Partition])
 		}
-		if s.Transactional() {
+		allExpired := !found && len(files) > 0
+		if s.Transactional() || !allExpired {
 			startByTime = min(startByTime, afterRows(files, startByTime))
 		}
 		start = max(start, startByTime)
@@ -155,8 +156,9 @@ func (m *Maintainer) retentionStart(
 	return min(start, max(status.LocalStart, status.TieredEnd), p.End()), nil
 }
 
-// afterRows returns the offset after the last file that begins below offset. The markers and aborted records that
-// follow the file may not have expired, and a consumer positioned among them must not be reset.
+// afterRows returns the offset after the last file that begins below offset. The offsets without rows that follow
+// the file may not have expired, and a consumer positioned among them must not be reset. They are markers, or aborted,
+// deleted or lost records.
 func afterRows(files []manifest.File, offset int64) (end int64) {
 	for _, f := range files {
 		if f.First < offset {

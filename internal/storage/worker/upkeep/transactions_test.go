@@ -11,12 +11,17 @@ import (
 
 // A consumer among these offsets would be reset, and could skip the rows that follow.
 func TestRetentionKeepsOmittedOffsetsBeforeYoungRows(t *testing.T) {
+	t.Run("markers and aborted records", func(t *testing.T) { retainBeforeYoungRows(t, true) })
+	t.Run("deleted or lost records", func(t *testing.T) { retainBeforeYoungRows(t, false) })
+}
+
+func retainBeforeYoungRows(t *testing.T, transactional bool) {
 	p := newTieredPart(t, map[string]string{"retention.ms": workertest.Hours(2)})
 	p.copied(10, 3*time.Hour)
 	p.Next += 5
 	s, err := p.table.State(t.Context())
 	if err == nil {
-		_, err = commit.Append(t.Context(), p.table, s, 0, []manifest.Added{{End: p.Next, Transactional: true}})
+		_, err = commit.Append(t.Context(), p.table, s, 0, []manifest.Added{{End: p.Next, Transactional: transactional}})
 	}
 	if err != nil {
 		t.Fatal(err)

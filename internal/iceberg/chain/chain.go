@@ -7,6 +7,7 @@ package chain
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -75,6 +76,7 @@ type Chain struct {
 	Cache    *Cache           // may be nil
 
 	recent   recent
+	highest  atomic.Int64           // see CheckHighest; 0 before the first listing
 	retained atomic.Pointer[string] // the location of the newest version that Remove had to leave
 }
 
@@ -227,10 +229,23 @@ func (c *Chain) readListed(ctx context.Context) (*Version, error) {
 	}
 }
 
-// Create writes the first version of a table. It returns ErrConflict if the table exists.
+// Create writes the first version of a table. It returns ErrConflict if a version of any number exists.
 func (c *Chain) Create(ctx context.Context, m table.Metadata) (*Version, error) {
 	if c.Catalog != nil {
 		return c.createExternal(ctx, m)
+	}
+
+	// Version 1 is absent from a table that was restored or moved, or whose old versions were deleted.
+	began := c.Now()
+	highest, err := c.findHighest(ctx, 0)
+	switch {
+	case err != nil:
+		return nil, err
+	case highest > 0:
+		c.highest.Store(highest)
+		return nil, ErrConflict
+	case c.Now().Sub(began) > maxAge:
+		return nil, ErrStale
 	}
 	return c.put(ctx, 1, m)
 }
@@ -244,8 +259,8 @@ func (c *Chain) Commit(ctx context.Context, base *Version, m table.Metadata) (*V
 	return v, err
 }
 
-// CheckBase returns ErrConflict unless base is the newest version. Commit does the same, except on the version that
-// CheckBase returns, so that a caller can overlap the check with other requests.
+// CheckBase returns ErrConflict or ErrGap unless base is the newest version. Commit does the same, except on the version
+// that CheckBase returns, so that a caller can overlap the check with other requests.
 func (c *Chain) CheckBase(ctx context.Context, base *Version) (_ *Version, err error) {
 	if c.Catalog != nil || base.checked {
 		return base, nil
@@ -258,11 +273,13 @@ func (c *Chain) CheckBase(ctx context.Context, base *Version) (_ *Version, err e
 	if err := c.verifyExists(ctx, base); err != nil {
 		return nil, err
 	}
-	if _, err := c.Store.Size(ctx, c.location(base.Number+1)); err == nil {
-		return nil, ErrConflict
-	} else if !errors.Is(err, objstore.ErrNotFound) {
-		return nil, fmt.Errorf("commit to table: %w: %w", ErrConflict, err) // nothing was sent
+	if overtaken, err := c.hasNext(ctx, base); err != nil || overtaken {
+		return nil, cmp.Or(err, ErrConflict)
 	}
+	if err := c.CheckHighest(ctx, base); err != nil {
+		return nil, err
+	}
+
 	checked := *base
 	checked.checked = true
 	return &checked, nil
@@ -308,6 +325,7 @@ func (c *Chain) put(ctx context.Context, number int64, m table.Metadata) (*Versi
 	if err != nil {
 		return nil, fmt.Errorf("write table's metadata: %w", err)
 	}
+	c.highest.Store(number)
 
 	// The hints only save requests. Current reads forward from them until there is no next version, so a crash here
 	// loses nothing.

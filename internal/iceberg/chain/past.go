@@ -23,7 +23,7 @@ type Past struct {
 	Followed time.Time // when the next version was written
 }
 
-// Past lists the existing versions before current, oldest first. It may return ErrElsewhere. It returns ErrCorrupt if
+// Past lists the existing versions before current, oldest first. It may return ErrElsewhere. It returns ErrGap if
 // the version after current is missing while later ones exist, because the files that those refer to must not be
 // deleted.
 func (c *Chain) Past(ctx context.Context, current *Version) ([]Past, error) {
@@ -80,7 +80,7 @@ func (c *Chain) Unusable(past []Past) []Past {
 	return past
 }
 
-// checkNoGap returns ErrCorrupt if the version after current was deleted while later ones exist.
+// checkNoGap returns ErrGap if the version after current was deleted while later ones exist.
 func (c *Chain) checkNoGap(ctx context.Context, current *Version, written map[int64]time.Time) error {
 	next := current.Number + 1
 	if _, exists := written[next]; exists || slices.Max(slices.Collect(maps.Keys(written))) < next {
@@ -88,7 +88,7 @@ func (c *Chain) checkNoGap(ctx context.Context, current *Version, written map[in
 	}
 	_, err := c.Store.Size(ctx, c.location(next)) // it may have been written during the listing
 	if errors.Is(err, objstore.ErrNotFound) {
-		err = fmt.Errorf("%w: %s is missing, but later versions exist", ErrCorrupt, c.location(next))
+		err = c.gapAfter(current.Number)
 	}
 	return err
 }

@@ -15,6 +15,10 @@ type Survey struct {
 	Newest *Version
 	// Broken is the metadata file that keeps Current from returning Newest, because it is missing or damaged, or "".
 	Broken string
+	// Skipped means that there are damaged versions after Newest.
+	Skipped bool
+	// Past has the versions before Newest, oldest first and without their times. It is empty with an external catalog.
+	Past []Past
 }
 
 // Survey finds the newest version without trusting the hints. It lists the metadata folder.
@@ -37,8 +41,19 @@ func (c *Chain) Survey(ctx context.Context) (Survey, error) {
 		return c.newestReadable(ctx, numbers, c.location(slices.Max(numbers)))
 	case err == nil && current.Number < slices.Max(numbers):
 		return c.newestReadable(ctx, numbers, c.location(current.Number+1))
+	case err == nil:
+		return Survey{Newest: current, Past: c.below(numbers, current.Number)}, nil
 	}
 	return Survey{Newest: current}, err
+}
+
+func (c *Chain) below(numbers []int64, newest int64) (past []Past) {
+	for _, n := range numbers {
+		if n < newest {
+			past = append(past, Past{Location: c.location(n), Number: n})
+		}
+	}
+	return past
 }
 
 // listNumbers returns the numbers of the listed metadata files, in ascending order.
@@ -65,7 +80,8 @@ func (c *Chain) newestReadable(ctx context.Context, numbers []int64, broken stri
 
 		v.Number = slices.Max(numbers)
 		v.read = c.Now()
-		return Survey{Newest: v, Broken: broken}, c.verifyTopic(v.Metadata)
+		s := Survey{Newest: v, Broken: broken, Skipped: n < v.Number, Past: c.below(numbers, n)}
+		return s, c.verifyTopic(v.Metadata)
 	}
 	return Survey{}, fmt.Errorf("%w: no version in %s is readable: restore that folder, or move it away",
 		ErrCorrupt, c.folder())

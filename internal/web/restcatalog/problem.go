@@ -64,7 +64,7 @@ func problemOf(err error) problem {
 // keep the files that it wrote.
 func commitProblem(err error) problem {
 	switch {
-	case errors.Is(err, validate.ErrRefused):
+	case errors.Is(err, validate.ErrRefused), errors.Is(err, chain.ErrGap):
 		return badRequest(err.Error())
 	case errors.Is(err, chain.ErrConflict), errors.Is(err, chain.ErrStale):
 		return problem{http.StatusConflict, "CommitFailedException", err.Error()}

@@ -17,7 +17,7 @@ var errAborted = errors.New("aborted")
 // nothing. After any other error the table may refer to them. If it does not, cleanup.Sweep deletes them.
 func DiscardUnlessCommitted(ctx context.Context, t *tables.Table, files []manifest.Added, outcome error) {
 	lost := errors.Is(outcome, chain.ErrConflict) || errors.Is(outcome, chain.ErrStale)
-	unsent := errors.Is(outcome, errAborted) || errors.Is(outcome, tables.ErrColumns)
+	unsent := errors.Is(outcome, errAborted) || errors.Is(outcome, tables.ErrColumns) || errors.Is(outcome, chain.ErrGap)
 	if lost || unsent {
 		Discard(ctx, t, files)
 	}

@@ -180,6 +180,12 @@ func (c *Copier) planRound(ctx context.Context, j *Job, table *Table, state *tab
 	if err != nil || len(plans) == 0 {
 		return nil, err
 	}
+
+	// The commit checks this too, but every round would have written its files by then.
+	if err := table.Chain.CheckHighest(ctx, state.ChainVersion()); err != nil {
+		return nil, c.failed(ctx, "table", err)
+	}
+
 	unreplicated := c.limitToReplicated(ctx, j, plans)
 	if len(plans) == 0 {
 		return nil, unreplicated

@@ -73,7 +73,7 @@ func (r Redis) readPositions(ctx context.Context, topic *metadata.Topic, logs *t
 func (l *tableLogs) checkCovered(ends map[int32]int64) error {
 	for partition, tiered := range l.tiered {
 		if ends[partition] < tiered {
-			return fmt.Errorf("the table of %s lacks the offsets %d to %d of partition %d",
+			return fmt.Errorf("the table of %s lacks the offsets %d to %d of partition %d (see 'korvet tables repair')",
 				l.Topic, ends[partition], tiered-1, partition)
 		}
 	}

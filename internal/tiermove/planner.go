@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/salvage"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/storage/remote"
@@ -75,7 +76,7 @@ func (pl *planner) addTable(ctx context.Context, p *plan, folder string, withMet
 	found := remote.DiscoverAt(ctx, remote.Settings{}, pl.source.Store, pl.source.Folder+folder)
 	err := found.Err
 	if err == nil && !found.About.Deleting {
-		err = found.Open.CheckNewest(ctx, found.State)
+		err = salvage.CheckNewest(ctx, found.Open, found.State)
 	}
 	if errors.Is(err, chain.ErrNoTable) || found.About.Deleting {
 		return nil

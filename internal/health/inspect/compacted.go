@@ -78,7 +78,10 @@ func (v *verification) compacted(ctx context.Context) error {
 	if rows > 0 {
 		v.problem("", -1, fmt.Sprintf("%d rows are superseded, tombstones or without a key, but not deleted", rows))
 	}
-	return err
+	if err != nil || len(v.report.Problems) > 0 {
+		return err
+	}
+	return v.compareKeys(ctx)
 }
 
 // skipCompacted passes the offsets up to to that compaction may have left without rows.

@@ -35,7 +35,8 @@ func (s *Source) addDamage(ctx context.Context, t *Table, r *Report) error {
 	}
 	if len(r.Problems) == 0 {
 		fault := damage.Faults[0]
-		r.problem(Problem{Partition: fault.Partition, File: fault.File, Offset: -1, What: "the file is missing or damaged"})
+		what := "the file " + fault.Condition() + ": run 'korvet tables repair'"
+		r.problem(Problem{Partition: fault.Partition, File: fault.File, Offset: -1, What: what})
 	}
 	return nil
 }

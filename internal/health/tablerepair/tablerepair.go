@@ -67,7 +67,9 @@ func (r *Report) Damaged() bool { return len(r.Faults)+len(r.Partitions) > 0 }
 
 // NeedsConsent reports whether the repair gives up records, or may bring deleted ones back.
 func (r *Report) NeedsConsent() bool {
-	return slices.ContainsFunc(r.Partitions, func(p *salvage.Partition) bool { return len(p.Lost) > 0 || p.Undeletes })
+	return slices.ContainsFunc(r.Partitions, func(p *salvage.Partition) bool {
+		return len(p.Lost) > 0 || p.Undeletes || p.KeptDeleted > 0
+	})
 }
 
 func (r *Report) setError(err error) {
@@ -80,7 +82,11 @@ func (r *Report) setError(err error) {
 func Describe(p *salvage.Partition) string {
 	var parts []string
 	if len(p.Lost) > 0 {
-		parts = append(parts, fmt.Sprintf("offsets %s are lost", p.Lost))
+		lost := fmt.Sprintf("offsets %s are lost", p.Lost)
+		if p.Sparse {
+			lost += " (which may include transaction markers, and aborted or superseded records)"
+		}
+		parts = append(parts, lost)
 	}
 	if len(p.FromFiles) > 0 {
 		parts = append(parts, fmt.Sprintf("offsets %s can be recovered from other files", p.FromFiles))
@@ -88,8 +94,11 @@ func Describe(p *salvage.Partition) string {
 	if len(p.FromRedis) > 0 {
 		parts = append(parts, fmt.Sprintf("offsets %s can be copied from Redis again", p.FromRedis))
 	}
+	if p.KeptDeleted > 0 {
+		parts = append(parts, fmt.Sprintf("%d of the rows stay deleted, as the files of a DELETE say", p.KeptDeleted))
+	}
 	if p.Undeletes {
-		parts = append(parts, "rows that were deleted with SQL may return")
+		parts = append(parts, "rows that were deleted with SQL may return if the files of that statement are lost")
 	}
 
 	if len(parts) == 0 {

@@ -33,12 +33,6 @@ func (t *Table) Past(ctx context.Context, s *State) ([]chain.Past, error) {
 	return past, err
 }
 
-// CheckNewest returns chain.ErrCorrupt if a missing metadata file hides later versions than a state.
-func (t *Table) CheckNewest(ctx context.Context, s *State) error {
-	_, err := t.Chain.Past(ctx, s.ChainVersion())
-	return err
-}
-
 // HistoryProperty is the number of the oldest version that has kept its files through a full disk, an erasure or a
 // repair. Of earlier versions, only the metadata files remain.
 const HistoryProperty = "korvet.history-start"

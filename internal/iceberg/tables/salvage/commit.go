@@ -17,13 +17,14 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/commit"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/rewrite"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/scan"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/snapshot"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/truncate"
 )
 
-// Commit carries out a plan in one commit, and deletes no file. The table must exist. check runs just before the
-// commit, and an error from it aborts that. After chain.ErrConflict or chain.ErrStale, the caller examines and plans
-// again.
+// Commit carries out a plan in one commit, and deletes no file with rows. The table must exist. check runs just before
+// the commit, and an error from it aborts that. After chain.ErrConflict or chain.ErrStale, the caller examines and
+// plans again.
 func (x *Salvager) Commit(
 	ctx context.Context, s *Salvage, o datafile.Options, check func(context.Context) error,
 ) (*tables.State, error) {
@@ -35,6 +36,9 @@ func (x *Salvager) Commit(
 		details: commit.Details{
 			Fence: s.State.Fence, Operation: table.OpOverwrite, Properties: iceberg.Properties{}, Check: check,
 		},
+	}
+	if s.other != nil {
+		c.details.Fence = max(c.details.Fence, s.other.state.Fence)
 	}
 	for _, p := range s.all {
 		if err := c.addPartition(ctx, p); err != nil {
@@ -59,6 +63,10 @@ type salvageCommit struct {
 }
 
 func (c *salvageCommit) addPartition(ctx context.Context, p *Partition) error {
+	if err := c.omitOutdated(ctx, p); err != nil {
+		return err
+	}
+
 	// Only rows in data files supersede others. A tombstone that may have to delete a recovered row therefore returns
 	// to the data files, and compaction hides it again.
 	slices.SortFunc(p.tombstones.pieces, func(a, b piece) int { return cmp.Compare(b.From, a.From) })
@@ -80,8 +88,9 @@ func (c *salvageCommit) addPartition(ctx context.Context, p *Partition) error {
 		}
 	}
 
+	// Consumers would get the copy of a record that a lost one has superseded, or that an engine has deleted.
 	c.next.Hidden.Recent.Data[p.Partition] = slices.DeleteFunc(p.recent, func(f manifest.File) bool {
-		return f.Last >= p.End
+		return f.Last >= p.End || f.First < p.Lost.End() || p.KeptDeleted > 0
 	})
 
 	if p.needed() {
@@ -112,7 +121,12 @@ func (c *piece) key() string {
 	for _, d := range c.deletes() {
 		locations = append(locations, d.Location)
 	}
-	return fmt.Sprint(c.Range, locations)
+
+	omitted := uint64(0)
+	if c.omitted != nil {
+		omitted = c.omitted.GetCardinality() // later attempts only add to them
+	}
+	return fmt.Sprint(c.Range, locations, omitted)
 }
 
 func (c *salvageCommit) addPiece(ctx context.Context, target *manifest.Files, one piece) error {
@@ -149,7 +163,11 @@ func (c *salvageCommit) rewrite(ctx context.Context, one piece) ([]manifest.File
 	w := &rewrite.Writer{
 		Table: c.table, Columns: columns, Options: c.options, Starts: map[int32]int64{g.Partition: one.From},
 	}
-	written, err := w.WriteGroup(ctx, one.of, g)
+	skipped, err := c.skippedRows(ctx, &one)
+	if err != nil {
+		return nil, err
+	}
+	written, err := w.WriteRows(ctx, g, skipped)
 	if err != nil {
 		return nil, err
 	}
@@ -158,10 +176,38 @@ func (c *salvageCommit) rewrite(ctx context.Context, one piece) ([]manifest.File
 	return manifest.UncommittedFiles(written, c.base.Metadata())
 }
 
+// skippedRows returns the rows of a piece's files that are deleted or omitted.
+func (c *salvageCommit) skippedRows(ctx context.Context, one *piece) (scan.RowSets, error) {
+	skipped, err := c.table.Scanner.DeletedRows(ctx, one.of, one.files)
+	if err != nil || one.omitted == nil {
+		return skipped, err
+	}
+
+	for i := range one.files {
+		f := &one.files[i]
+		err := c.table.Scanner.EachOffset(ctx, f, one.From, one.To, func(position, offset int64) error {
+			if !one.omits(offset) {
+				return nil
+			}
+			return skipped.Add(f, position)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return skipped, nil
+}
+
 // setProperties adds the properties that describe the repaired partition.
 func (p *Partition) setProperties(properties iceberg.Properties) {
 	partition := strconv.Itoa(int(p.Partition))
 	truncate.Cut{At: p.End, End: p.End, Epochs: p.epochs}.SetProperties(properties, p.newest, p.Partition)
+	if p.erased > 0 {
+		properties[tables.ErasedProperty+partition] = strconv.FormatInt(min(p.erased, p.End), 10)
+	}
+	if p.adopted {
+		p.setAdopted(properties)
+	}
 	if p.newest.Compacted() {
 		p.markDirty(p.newest, p.End)
 		tables.SetProgress(properties, p.Partition, p.dirtyFrom, p.End, p.End)
@@ -204,7 +250,14 @@ func (c *salvageCommit) restartHistory(ctx context.Context) (*tables.State, erro
 		table.NewSetPropertiesUpdate(properties), table.NewAddSnapshotUpdate(added),
 		snapshot.MoveMain(m, added.SnapshotID),
 	}
-	return c.table.Change(ctx, c.base, append(updates, removals...))
+	after, err := c.table.Change(ctx, c.base, append(updates, removals...))
+	if err != nil {
+		return nil, err
+	}
+
+	// If this fails, a process with an outdated hint finds the repair at its next commit, and cleanup deletes the files.
+	_ = c.table.Chain.RemoveBeforeGap(ctx, after.ChainVersion())
+	return after, nil
 }
 
 func (c *salvageCommit) writeSnapshot(ctx context.Context) (*table.Snapshot, error) {

@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -16,12 +17,17 @@ type Fault struct {
 	File      string        `json:"file"`
 	Partition int32         `json:"partition"`         // -1 for metadata
 	Offsets   offsetset.Set `json:"offsets,omitempty"` // that cannot be read without the file
+	// Cause is set if the file is intact, and at fault in another way.
+	Cause string `json:"cause,omitempty"`
 }
+
+// Condition says what is wrong, as the rest of a sentence that begins with the file.
+func (f Fault) Condition() string { return cmp.Or(f.Cause, "is missing or damaged") }
 
 // String describes the fault for an operator.
 func (f Fault) String() string {
 	if f.Partition < 0 {
-		return f.File + " is missing or damaged"
+		return f.File + " " + f.Condition()
 	}
 	return fmt.Sprintf("offsets %s of partition %d need %s, which is missing or damaged",
 		f.Offsets, f.Partition, f.File)
@@ -78,7 +84,8 @@ func faultsOfFiles(
 				return nil, err
 			}
 			if !whole {
-				faults = append(faults, Fault{o.Location, file.Partition, offsetset.Between(file.First, file.Last+1)})
+				offsets := offsetset.Between(file.First, file.Last+1)
+				faults = append(faults, Fault{File: o.Location, Partition: file.Partition, Offsets: offsets})
 			}
 		}
 	}

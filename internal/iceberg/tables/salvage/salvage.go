@@ -9,12 +9,14 @@ import (
 	"sort"
 	"strconv"
 
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
 	"github.com/apache/iceberg-go"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/scan"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/snapshot"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record/offsetset"
@@ -41,9 +43,13 @@ func AcceptedLoss(s *tables.State, partition int32) offsetset.Set {
 type Salvager struct {
 	table     *tables.Table
 	inventory *objstore.Inventory
-	manifests map[string]*manifest.Files  // by location; nil for a damaged one
-	unlisted  map[int32][]manifest.File   // see unlistedFiles
-	rewritten map[string][]manifest.Added // by piece.key
+	manifests map[string]*manifest.Files         // by location; nil for a damaged one
+	unlisted  map[int32][]manifest.File          // see unlistedFiles
+	rewritten map[string][]manifest.Added        // by piece.key
+	live      map[string]*roaring64.Bitmap       // by piece.key
+	deletes   map[string]scan.RowSets            // see engineFile; by location
+	outdated  map[int32]*roaring64.Bitmap        // see findOutdated
+	seen      map[int32]map[string]manifest.File // see Partition.seen
 	// useless has the earlier versions that settled no offset. If each attempt read them again, it would always lose to
 	// the next commit of a busy table.
 	useless map[string]bool
@@ -54,6 +60,8 @@ func New(t *tables.Table) *Salvager {
 	return &Salvager{
 		table: t, inventory: newInventory(t), manifests: map[string]*manifest.Files{}, useless: map[string]bool{},
 		unlisted: map[int32][]manifest.File{}, rewritten: map[string][]manifest.Added{},
+		live: map[string]*roaring64.Bitmap{}, deletes: map[string]scan.RowSets{},
+		outdated: map[int32]*roaring64.Bitmap{}, seen: map[int32]map[string]manifest.File{},
 	}
 }
 
@@ -65,8 +73,10 @@ type Salvage struct {
 	// Partitions has the partitions that need a repair, in order.
 	Partitions []*Partition
 
-	newest *remains
-	all    []*Partition
+	newest        *remains
+	other         *remains // the last version of a second table in the folder, or nil: see addRestart
+	skipsVersions bool     // the versions after State are damaged
+	all           []*Partition
 }
 
 // remains is what can be read of one version.
@@ -92,12 +102,18 @@ func (x *Salvager) Examine(ctx context.Context) (*Salvage, error) {
 	if err != nil {
 		return nil, err
 	}
-	if survey.Broken != "" {
-		newest.addFault(survey.Broken)
+	s := &Salvage{newest: newest, skipsVersions: survey.Skipped}
+	if err := x.addRestart(ctx, s, survey); err != nil {
+		return nil, err
+	}
+	s.State = s.newest.state
+	if survey.Broken != "" && len(s.Faults) == 0 {
+		s.newest.addFault(survey.Broken)
 	}
 
-	faults, err := faultsOfVersion(ctx, newest.Listing, x.inventory, nil)
-	return &Salvage{State: newest.state, Faults: slices.Concat(newest.faults, faults), newest: newest}, err
+	faults, err := faultsOfVersion(ctx, s.newest.Listing, x.inventory, nil)
+	s.Faults = slices.Concat(s.Faults, s.newest.faults, faults)
+	return s, err
 }
 
 func (r *remains) addFault(location string) {
@@ -194,9 +210,15 @@ func (x *Salvager) loadManifest(ctx context.Context, m iceberg.ManifestFile) (*m
 func (x *Salvager) Plan(ctx context.Context, s *Salvage, logs map[int32]Log) error {
 	state := pointer.OrZero(s.State)
 	partitions := slices.AppendSeq(slices.Collect(maps.Keys(logs)), maps.Keys(state.Ends))
+	if s.other != nil {
+		partitions = slices.AppendSeq(partitions, maps.Keys(s.other.state.Ends))
+	}
 	slices.Sort(partitions)
 	for _, p := range slices.Compact(partitions) {
-		s.all = append(s.all, newPartition(p, s.State, logs[p]))
+		if x.seen[p] == nil {
+			x.seen[p] = map[string]manifest.File{}
+		}
+		s.all = append(s.all, s.newPartition(p, logs[p], x.seen[p]))
 	}
 
 	if s.State != nil {
@@ -204,6 +226,10 @@ func (x *Salvager) Plan(ctx context.Context, s *Salvage, logs map[int32]Log) err
 			return err
 		}
 	}
+	if err := x.keepDeleted(ctx, s); err != nil {
+		return err
+	}
+
 	for _, p := range s.all {
 		if err := p.finish(ctx, x); err != nil {
 			return err
@@ -217,6 +243,11 @@ func (x *Salvager) Plan(ctx context.Context, s *Salvage, logs map[int32]Log) err
 
 // takeFromVersions goes back through the versions while an earlier one may have missing rows.
 func (x *Salvager) takeFromVersions(ctx context.Context, s *Salvage) error {
+	if s.other != nil {
+		if _, err := x.takeFrom(ctx, s, s.other); err != nil {
+			return err
+		}
+	}
 	more, err := x.takeFrom(ctx, s, s.newest)
 	if err != nil || !more {
 		return err
@@ -290,6 +321,10 @@ func (s *Salvage) openRanges() (all []offsetset.Range) {
 
 func (x *Salvager) takeFrom(ctx context.Context, s *Salvage, r *remains) (more bool, _ error) {
 	for _, p := range s.all {
+		if r.state.Metadata().TableUUID() != p.newest.Metadata().TableUUID() { // see addRestart
+			more = more || len(p.missing()) > 0
+			continue
+		}
 		if err := p.takeFrom(ctx, x.inventory, r); err != nil {
 			return false, err
 		}

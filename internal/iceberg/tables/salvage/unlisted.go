@@ -24,7 +24,7 @@ import (
 // footerThreads is how many footers of unlisted files are read at a time.
 const footerThreads = 16
 
-// takeUnlisted looks for some offsets in the partition's data folder.
+// takeUnlisted looks for some offsets in the partition's data folder, and in its copies of recent records.
 func (p *Partition) takeUnlisted(ctx context.Context, x *Salvager, wanted offsetset.Set) error {
 	wanted = wanted.Without(wanted.Without(p.data.open))
 	if len(wanted) == 0 || p.wasTruncated() {
@@ -34,6 +34,7 @@ func (p *Partition) takeUnlisted(ctx context.Context, x *Salvager, wanted offset
 	if err != nil {
 		return err
 	}
+	files = slices.Concat(files, p.recent)
 
 	// A later rewrite of a compacted table omits superseded rows, although the records that superseded them may be
 	// lost.
@@ -61,7 +62,7 @@ func (p *Partition) takeUnlisted(ctx context.Context, x *Salvager, wanted offset
 		} else if p.log.Compacted { // The gaps were such rows or tombstones, so the range still counts as lost.
 			p.tombstones.open = p.tombstones.open.With(found...)
 		}
-		wasInTable := p.newest != nil && found[0].From < p.newest.Ends[p.Partition]
+		wasInTable := found[0].From < p.tableEnd()
 		p.Undeletes = p.Undeletes || (wasInTable && p.newest.MayHaveChangedSince(0))
 	}
 	return nil

@@ -57,6 +57,7 @@ func (p *ports) open() (err error) {
 	if err != nil {
 		return err
 	}
+	p.cfg.HTTP.Port = portOf(p.http)
 	if certificate := p.certificates[web.ListenerName]; certificate != nil {
 		p.http = tls.NewListener(p.http, certificate.Config())
 	}

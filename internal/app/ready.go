@@ -2,12 +2,9 @@ package app
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/korvet-io/korvet/internal/config/endpoint"
 )
 
 // Kinds of reasons why a broker is not ready.
@@ -112,21 +109,4 @@ func (h health) notReady() []string {
 		why = append(why, p.workerFailure()...)
 	}
 	return why
-}
-
-// identify names the cluster and the Kafka ports in a response of /readyz, so that commands can distinguish a broker
-// from another process.
-func (h health) identify(header http.Header) {
-	p := h.current()
-	if p == nil || p.kafka == nil {
-		return
-	}
-
-	self := p.store.Cluster.Self()
-	ports := []string{fmt.Sprint(self.Port)}
-	for _, listener := range self.Listeners {
-		ports = append(ports, fmt.Sprint(listener.Port))
-	}
-	header.Set(endpoint.ClusterHeader, p.store.Cluster.ID())
-	header.Set(endpoint.PortsHeader, strings.Join(ports, ","))
 }

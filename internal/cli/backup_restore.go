@@ -78,7 +78,8 @@ func (f *restoreFlags) restore(ctx context.Context, e *env) error {
 		return err
 	}
 
-	for _, setting := range changedSettings(m.Settings, f.values) {
+	lacking := changedSettings(m.Settings, f.values)
+	for _, setting := range lacking {
 		e.warn("the original ran with " + escape.Line(setting) + ", which these settings lack: consider it before the first start")
 	}
 	for _, name := range restored.Skipped {
@@ -87,7 +88,7 @@ func (f *restoreFlags) restore(ctx context.Context, e *env) error {
 	if f.json {
 		return printJSON(e.out, restored)
 	}
-	f.printRestored(e, c, restored)
+	f.printRestored(e, c, restored, len(lacking) > 0)
 	return nil
 }
 
@@ -107,7 +108,7 @@ func changedSettings(original map[string]string, present *config.Values) (change
 	return changed
 }
 
-func (f *restoreFlags) printRestored(e *env, c *config.Config, r *direct.Restored) {
+func (f *restoreFlags) printRestored(e *env, c *config.Config, r *direct.Restored, lacksSettings bool) {
 	fmt.Fprintf(e.out, "Restored the state of %s to %s: %s.\n", when(r.Time.UnixMilli()), r.DataDir, backupContent(r.Summary))
 	if r.Store != "" {
 		fmt.Fprintf(e.out, "The tables are in %s.\n", r.Store)
@@ -119,6 +120,9 @@ func (f *restoreFlags) printRestored(e *env, c *config.Config, r *direct.Restore
 	case c.Redis.Configured:
 		fmt.Fprintln(e.out, "Your Redis has not been changed. Start it on the append-only file in that directory, and then "+
 			"the brokers: see 'Your own Redis' in docs/guides/backup.md.")
+	case f.findFile(e) == "" && (f.dataDir != "" || lacksSettings):
+		fmt.Fprintf(e.out, "To replace the original, start the broker on that directory with the original's settings.\n"+
+			"To try it beside the original, start it for this machine only:\n  %s\n", f.rehearsalCommand(e, r.DataDir))
 	default:
 		fmt.Fprintf(e.out, "Start the broker with the settings that this command had:\n  %s\n", f.startCommand(e, r.DataDir))
 	}
@@ -139,6 +143,21 @@ func (f *restoreFlags) startCommand(e *env, dir string) string {
 		isFlag := slices.ContainsFunc(e.settings, func(flag string) bool { return strings.HasPrefix(flag, "--"+v.Name+"=") })
 		if isFlag && !strings.Contains(command, "--"+v.Name+"=") {
 			command += " --" + v.Name + "=" + shellword.Quote(v.Text)
+		}
+	}
+	return command
+}
+
+// rehearsalCommand adds the addresses of the backup guide, unless flags have given others. With the defaults, the broker
+// would compete for the original's ports, and offer its records to the whole network without a login.
+func (f *restoreFlags) rehearsalCommand(e *env, dir string) string {
+	command := f.startCommand(e, dir)
+	for _, flag := range []string{
+		"--korvet.broker.host=127.0.0.1", "--korvet.broker.port=19092", "--korvet.http.host=127.0.0.1", "--korvet.http.port=18080",
+	} {
+		name, _, _ := strings.Cut(flag, "=")
+		if !strings.Contains(command, name+"=") {
+			command += " " + flag
 		}
 	}
 	return command

@@ -144,7 +144,7 @@ func TestDoctorComparesClocks(t *testing.T) {
 			w.Header().Set(endpoint.ClusterHeader, "ours")
 			w.Header().Set("Date", time.Now().Add(skew).UTC().Format(http.TimeFormat))
 		}))
-		findings := doctor.Check{Subject: server.URL}.HTTP(t.Context(), "ours", false)
+		findings := doctor.Check{Subject: server.URL}.HTTP(t.Context(), endpoint.Identity{Cluster: "ours"}, false)
 		server.Close()
 		if !regexp.MustCompile(want).MatchString(fmt.Sprint(findings[1:])) {
 			t.Errorf("skew %v: %v", skew, findings)

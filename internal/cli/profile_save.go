@@ -24,7 +24,7 @@ func (f *profileFlags) define(cmd *cobra.Command) {
 	f.connectionFlags.define(cmd.Flags())
 	f.registry.define(cmd.Flags())
 	cmd.Flags().Lookup("bootstrap-server").Usage = "comma-separated `host:port` list of brokers"
-	cmd.Flags().Lookup("schema-registry").Usage = "`URL` of a broker's HTTP port (default: port 8080 of the first broker)"
+	cmd.Flags().Lookup("schema-registry").Usage = "`URL` of a broker's HTTP port (default: the broker is asked)"
 	cmd.Flags().Lookup("profile").Usage = "start from the values of the profile of this `name`"
 }
 

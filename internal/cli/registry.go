@@ -31,55 +31,73 @@ type registryFlag struct {
 	// forRecords means that the command only looks up the schemas of records. Several clusters may share a registry for
 	// that.
 	forRecords bool
+	opened     *url.URL // set by open
 }
 
 func (f *registryFlag) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.address, "schema-registry", "",
-		"`URL` of a broker's HTTP port; overrides $"+config.RegistryVariable+" (default: port 8080 of the first broker)")
+		"`URL` of a broker's HTTP port; overrides $"+config.RegistryVariable+" (default: the broker is asked)")
 }
 
-// open returns a client that uses the TLS settings and the login of c. It makes requests only to check an address that
+// open returns a client that uses the TLS settings and the login of c. It makes requests only to find an address that
 // the flag does not name.
 func (f *registryFlag) open(ctx context.Context, e *env, c *connectionFlags) (schemas.Registry, error) {
-	if c.invalid != nil {
-		return schemas.Registry{}, usageError{c.invalid}
-	}
-	address, err := f.url(e, c)
+	port, err := c.locateHTTP(ctx, e, "--schema-registry", f.address)
 	if err != nil {
-		return schemas.Registry{}, usageError{err}
+		return schemas.Registry{}, err
 	}
-	client, authorize, err := c.httpClient(ctx, e, address)
-	if err != nil {
-		return schemas.Registry{}, usageError{err}
-	}
-
-	check := sync.OnceValue(func() error { return f.check(ctx, e, c, address) })
-	if !f.forRecords { // records may need no schema, and then it does not matter whose port it is
-		if err := check(); err != nil {
+	f.opened = port.candidates[0]
+	if !f.forRecords { // records may need no schema, and then it does not matter where the port is
+		f.opened, err = port.find(ctx)
+		if err != nil {
 			return schemas.Registry{}, err
 		}
 	}
+
+	client, authorize, err := c.httpClient(ctx, e, f.opened)
+	if err != nil {
+		return schemas.Registry{}, usageError{err}
+	}
+	direct := func(r *http.Request) error { return directTo(port, r) }
+	if f.forRecords && port.inherited {
+		direct = warnOnce(e, direct)
+	}
 	prepare := func(r *http.Request) error {
-		if err := check(); err != nil {
+		if err := direct(r); err != nil {
 			return err
 		}
 		return authorize(r)
 	}
 
 	client.Timeout = registryTimeout
-	registry, err := sr.NewClient(sr.URLs(address.String()), sr.HTTPClient(client), sr.PreReq(prepare),
+	registry, err := sr.NewClient(sr.URLs(f.opened.String()), sr.HTTPClient(client), sr.PreReq(prepare),
 		sr.UserAgent("korvet"))
 	return schemas.Registry{Client: registry}, err
 }
 
-// check is checkHTTPAddress, but only warns of a registry that clusters may share.
-func (f *registryFlag) check(ctx context.Context, e *env, c *connectionFlags, address *url.URL) error {
-	err := c.checkHTTPAddress(ctx, e, address, "--schema-registry", f.address)
-	if err != nil && f.forRecords && c.inheritsHTTPAddress(e) {
-		e.warn(err.Error())
+// directTo addresses a request to the cluster's HTTP port, which need not be the likeliest candidate.
+func directTo(port *httpPort, r *http.Request) error {
+	address, err := port.find(r.Context())
+	if err != nil {
+		return err
+	}
+
+	r.URL.Scheme, r.URL.Host = address.Scheme, address.Host
+	r.Host = address.Host
+	return nil
+}
+
+// warnOnce applies a check to the first request only, and turns its failure into a warning.
+func warnOnce(e *env, check func(*http.Request) error) func(*http.Request) error {
+	var once sync.Once
+	return func(r *http.Request) error {
+		once.Do(func() {
+			if err := check(r); err != nil {
+				e.warn(err.Error())
+			}
+		})
 		return nil
 	}
-	return err
 }
 
 func (f *registryFlag) url(e *env, c *connectionFlags) (*url.URL, error) {
@@ -103,7 +121,7 @@ func (f *connectionFlags) httpClient(
 }
 
 // httpAddress returns the URL of a broker's HTTP port. A flag's value takes precedence over the environment and the
-// profile.
+// profile. Without any of them it returns the default port, which only locateHTTP may use.
 func (f *connectionFlags) httpAddress(e *env, flag, value string) (*url.URL, error) {
 	given := f.givenHTTPAddress(e, value)
 	var address string

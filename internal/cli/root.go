@@ -41,7 +41,7 @@ type env struct {
 
 	serviceFile string // the installed service's settings; empty: none
 	serviceVars int    // how many variables at the end of vars are the service's
-	httpPort    string // of a broker whose HTTP port is not named
+	httpPort    string // of a broker that cannot say where its HTTP port is
 }
 
 // usageError reports an invalid command line.

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,58 +12,49 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 )
 
-// A command that is given one address of a cluster takes the others from defaults, and on a host with two clusters
-// those may belong to the other one. So it compares the cluster ids behind them before it acts, or sends a login.
+// A command that is given one address of a cluster has to find the others, and on a host with two clusters
+// those may belong to the other one. So it compares the identities behind them before it acts, or sends a login.
 // Addresses that the user has named together are not compared.
 
-// identifyTimeout bounds each request for a cluster's id.
+// identifyTimeout bounds each request for an identity.
 const identifyTimeout = 10 * time.Second
 
 // unusedPortTimeout replaces it for a port that the command may not need, so that most of --timeout is left.
 const unusedPortTimeout = 3 * time.Second
 
-// clusterID asks a broker which cluster it belongs to. That needs no permission.
-func clusterID(ctx context.Context, client *kgo.Client) (string, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{}
-
-	// The brokers' advertised addresses may be unreachable from here, or lead to another cluster.
-	failure := errors.New("the broker does not name its cluster")
-	for _, seed := range client.SeedBrokers() {
-		resp, err := req.RequestWith(ctx, seed)
-		if err == nil && resp.ClusterID != nil {
-			return *resp.ClusterID, nil
-		}
-		failure = cmp.Or(err, failure)
-	}
-	return "", failure
+// namedBroker is one of the brokers that the user has named.
+type namedBroker struct {
+	reportwire.Broker
+	address string // as the user has given it
 }
 
-// brokerCluster returns the id of the brokers' cluster.
-func (f connectionFlags) brokerCluster(ctx context.Context) (id string, err error) {
-	err = f.withClient(ctx, "korvet", identifyTimeout, func(ctx context.Context, client *kgo.Client) (err error) {
-		id, err = clusterID(ctx, client)
+// askBroker returns what the first broker that responds says of itself.
+func (f connectionFlags) askBroker(ctx context.Context) (broker namedBroker, err error) {
+	err = f.withClient(ctx, "korvet", identifyTimeout, func(ctx context.Context, client *kgo.Client) error {
+		report, seed, err := kafkaadmin.Identify(ctx, client)
+		broker = namedBroker{report, client.OptValue(kgo.SeedBrokers).([]string)[seed]}
 		return err
 	})
 	if f.protocol.SASL && errors.Is(err, kerr.IllegalSaslState) { // the login is only for the HTTP port
 		f.protocol.SASL = false
-		return f.brokerCluster(ctx)
+		return f.askBroker(ctx)
 	}
-	return id, err
+	return broker, err
 }
 
-// httpCluster returns the id of the cluster behind an HTTP port, or "" if that is no broker's. It sends no login.
-func (f *connectionFlags) httpCluster(ctx context.Context, address *url.URL) (string, error) {
+// httpIdentity identifies the installation behind an HTTP port. It sends no login.
+func (f *connectionFlags) httpIdentity(ctx context.Context, address *url.URL) (endpoint.Identity, error) {
 	header, err := f.readyHeader(ctx, address)
-	return header.Get(endpoint.ClusterHeader), err
+	return endpoint.IdentityIn(header), err
 }
 
 // readyHeader returns the headers in which the process behind an HTTP port identifies itself.
@@ -73,7 +63,7 @@ func (f *connectionFlags) readyHeader(ctx context.Context, address *url.URL) (ht
 	defer cancel()
 	client, _, err := f.properties.HTTP(ctx, clientconfig.Protocol{TLS: f.protocol.TLS})
 	if err != nil {
-		return nil, err
+		return nil, usageError{err}
 	}
 	defer client.CloseIdleConnections()
 
@@ -90,51 +80,11 @@ func (f *connectionFlags) readyHeader(ctx context.Context, address *url.URL) (ht
 }
 
 // namesBrokerAt reports whether the user has named a Kafka listener of the broker behind an HTTP port. That is weaker
-// evidence than a cluster id, but a user of that port may have no route to the listener, or lack its TLS or login.
+// evidence than an identity, but a user of that port may have no route to the listener, or lack its TLS or login.
 func (f *connectionFlags) namesBrokerAt(address *url.URL, header http.Header) bool {
 	return slices.ContainsFunc(units.SplitList(header.Get(endpoint.PortsHeader)), func(port string) bool {
 		return shareBroker(f.bootstrap, net.JoinHostPort(address.Hostname(), port))
 	})
-}
-
-// checkHTTPAddress fails if the HTTP port was not named together with the brokers, and may belong to another cluster.
-// value is that of the flag for the port.
-func (f *connectionFlags) checkHTTPAddress(ctx context.Context, e *env, address *url.URL, flag, value string) error {
-	guessed := f.givenHTTPAddress(e, value) == ""
-	inherited := value == "" && f.inheritsHTTPAddress(e)
-	if !guessed && !inherited {
-		return nil
-	}
-
-	header, err := f.readyHeader(ctx, address)
-	found := header.Get(endpoint.ClusterHeader)
-	failure, _ := errors.AsType[*net.OpError](err)
-	closed := failure != nil && failure.Op == "dial" // the first request reports that, if the command makes one
-	foreignRegistry := found == "" && inherited
-	if closed || foreignRegistry {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-
-	wanted, err := f.brokerCluster(ctx)
-	advice := "name the cluster's HTTP port with " + flag
-	switch {
-	case err != nil && !f.named: // the user has named no cluster that the port could differ from
-		return nil
-	case err != nil && f.namesBrokerAt(address, header):
-		return nil
-	case err != nil:
-		return fmt.Errorf("cannot check that %s belongs to the cluster of %s, so %s: %w", address.Host, f.bootstrap,
-			advice, err)
-	case found == "":
-		return fmt.Errorf("%s does not identify itself as a broker of the cluster of %s: %s", address.Host,
-			f.bootstrap, advice)
-	case found != wanted:
-		return otherClusterError(address.Host, f.bootstrap, advice)
-	}
-	return nil
 }
 
 // inheritsHTTPAddress reports whether the HTTP port comes from a variable, a file or a profile whose brokers the
@@ -157,18 +107,25 @@ func (f *connectionFlags) checkDefaultBroker(ctx context.Context, client *kgo.Cl
 	// The command may never use the port, which can be another product's registry or out of reach.
 	briefly, cancel := context.WithTimeout(ctx, unusedPortTimeout)
 	defer cancel()
-	wanted, _ := f.httpCluster(briefly, f.onlyHTTP)
-	if wanted == "" {
+	wanted, _ := f.httpIdentity(briefly, f.onlyHTTP)
+	if wanted.Cluster == "" {
 		return nil
 	}
 
-	found, err := clusterID(ctx, client)
-	if err == nil && found != wanted {
-		return otherClusterError(f.bootstrap, f.onlyHTTP.Host, "name the brokers with --bootstrap-server")
+	found, _, err := kafkaadmin.Identify(ctx, client)
+	if err != nil {
+		return err
 	}
-	return err
+	return otherClusterError(found.Compare(wanted), f.bootstrap, f.onlyHTTP.Host, "name the brokers with --bootstrap-server")
 }
 
-func otherClusterError(assumed, named, advice string) error {
-	return fmt.Errorf("%s belongs to another cluster than %s: %s", assumed, named, advice)
+// otherClusterError returns nil unless two addresses are known to belong to different installations.
+func otherClusterError(relation endpoint.Relation, assumed, named, advice string) error {
+	switch relation {
+	case endpoint.Unrelated:
+		return fmt.Errorf("%s belongs to another cluster than %s: %s", assumed, named, advice)
+	case endpoint.Copy:
+		return fmt.Errorf("%s belongs to another cluster than %s (one is a copy of the other): %s", assumed, named, advice)
+	}
+	return nil
 }

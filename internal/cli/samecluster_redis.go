@@ -8,9 +8,10 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/endpoint"
 )
 
-const redisAdvice = "name the cluster's settings with --config or --redis-uri"
+const redisAdvice = "name the cluster's settings with --config or --redis-uri, or its --korvet.redis.data-dir"
 
 // ambientConnection returns the cluster that the environment or the current profile names, for a command without
 // connection flags.
@@ -43,18 +44,22 @@ func (f *redisFlags) checkRedis(e *env, c *config.Config, named *connectionFlags
 
 	ctx, cancel := context.WithTimeout(context.Background(), identifyTimeout)
 	defer cancel()
+	if c.Redis.Child && c.Redis.URI == "" && !c.Redis.Peers.Enabled() {
+		return checkStoppedDirectory(ctx, named)
+	}
+
 	brokers, found, _ := direct.Brokers(ctx, c) // the command itself reports a Redis that cannot be read
-	if found == "" {
+	if found.Cluster == "" {
 		return nil
 	}
 
 	redis := "the Redis at " + redisName(c.Redis)
 	address, wanted, err := named.namedCluster(ctx)
-	if err == nil && wanted != "" && wanted != found {
-		return otherClusterError(redis, address, redisAdvice)
-	}
-	if err == nil {
+	if err == nil && wanted.Cluster == "" { // another product's registry
 		return nil
+	}
+	if relation := found.Compare(wanted); err == nil && relation != endpoint.SameOrCopy {
+		return otherClusterError(relation, redis, address, redisAdvice)
 	}
 
 	// These commands must work while the brokers are down, and without a login. If a default Redis has brokers and the
@@ -67,16 +72,27 @@ func (f *redisFlags) checkRedis(e *env, c *config.Config, named *connectionFlags
 	return nil
 }
 
-// namedCluster returns the address that the user has named, and the id of its cluster if it has one.
-func (f *connectionFlags) namedCluster(ctx context.Context) (address, id string, err error) {
+// checkStoppedDirectory is checkRedis for a data directory whose child Redis is not running. A broker that is in touch
+// with its Redis cannot be that directory's.
+func checkStoppedDirectory(ctx context.Context, named *connectionFlags) error {
+	address, wanted, _ := named.namedCluster(ctx) // the directory's own broker is down
+	if wanted.Generation == "" {
+		return nil
+	}
+	return otherClusterError(endpoint.Unrelated, "the data directory, whose Redis is not running,", address,
+		"name the one that you mean with --korvet.redis.data-dir or --config")
+}
+
+// namedCluster returns the address that the user has named, and the identity behind it.
+func (f *connectionFlags) namedCluster(ctx context.Context) (address string, _ endpoint.Identity, _ error) {
 	if f.onlyHTTP != nil {
-		id, err = f.httpCluster(ctx, f.onlyHTTP)
-		return f.onlyHTTP.Host, id, err
+		identity, err := f.httpIdentity(ctx, f.onlyHTTP)
+		return f.onlyHTTP.Host, identity, err
 	}
 
-	id, err = f.brokerCluster(ctx)
+	broker, err := f.askBroker(ctx)
 	if f.profile != nil {
-		return "profile " + f.profile.Name, id, err
+		return "profile " + f.profile.Name, broker.Identity, err
 	}
-	return f.bootstrap, id, err
+	return f.bootstrap, broker.Identity, err
 }

@@ -72,13 +72,13 @@ func TestACommandDoesNotMixTheAddressesOfTwoClusters(t *testing.T) {
 		{line: "HTTP=$usualHTTP sql DELETE -b $usual --tls"}, // the listener has no TLS, so it cannot be asked
 		{line: "HTTP=$usualHTTP sql DELETE -b $named --tls", failure: unknown},
 		{line: "sql DELETE -b $down --catalog $namedHTTP"},
-		{line: "sql DELETE -b $named", failure: other},
+		{line: "sql DELETE -b $named"},
 		{line: "sql DELETE -b $down", failure: unknown},
-		{line: "BROKERS=$named schemas delete s", failure: other},
-		{line: "produce t -b $named --subject s", failure: other},
+		{line: "BROKERS=$named schemas delete s", failure: "not found"},
+		{line: "produce t -b $named --subject s", failure: "not found"},
 		{line: "consume t -b $named --decode --exit-at-end"}, // no record needs a schema yet
 		{line: "produce t -b $named --format raw"},
-		{line: "consume t -b $named --decode --from-beginning --exit-at-end", failure: other},
+		{line: "consume t -b $named --decode --from-beginning --exit-at-end"},
 
 		{line: "HTTP=$namedHTTP sql DELETE -b $named"},
 		{line: "HTTP=$usualHTTP BROKERS=$usual sql DELETE -b $named", failure: other},
@@ -110,16 +110,30 @@ func TestACommandDoesNotMixTheAddressesOfTwoClusters(t *testing.T) {
 			t.Errorf("%s: said %q, want the warning %q", c.line, said, c.warning)
 		}
 	}
+}
 
+func TestAnotherProgramOnTheHTTPPortGetsNoLogin(t *testing.T) {
+	skipIfShort(t)
 	stranger := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/readyz" || r.Header.Get("Authorization") != "" {
 			t.Errorf("another program got a request for %s with the headers %v", r.URL, r.Header)
 		}
 	}))
 	defer stranger.Close()
-	d.http = stranger.URL
-	_, err := d.run(t, names.Replace("schemas delete s -b $named --sasl-token-file $token"))
+	d := defaults{http: stranger.URL}
+	login := " --sasl-token-file " + securitytest.WriteFile(t, "token")
+
+	// As behind a container's port mapping, the broker names a port that leads elsewhere from here.
+	port := stranger.URL[strings.LastIndex(stranger.URL, ":")+1:]
+	mapped := newHome(t).startEphemeral(nil, "--korvet.http.advertised-port="+port, "--korvet.broker.acl.enabled=true")
+	said, err := d.run(t, "schemas delete s -b "+mapped.BootstrapServers+login)
+	if !strings.Contains(said, "acting on registry "+mapped.SchemaRegistry) {
+		t.Errorf("without ACLs, and with another program on the advertised port: %s%v", said, err)
+	}
+
+	address, _ := url.Parse(stranger.URL) // it is valid
+	_, err = (&httpPort{connection: &connectionFlags{}, candidates: []*url.URL{address}}).find(t.Context())
 	if !strings.Contains(fmt.Sprint(err), "does not identify itself") {
-		t.Errorf("with another program on the default port: %v", err)
+		t.Errorf("with another program on the only port: %v", err)
 	}
 }

@@ -177,8 +177,7 @@ unless --permanent is set.`,
 			return err
 		}
 
-		address, _ := f.registry.url(e, &f.connection) // bind has checked it
-		f.connection.announceAt(e, "registry", address.String())
+		f.connection.announceAt(e, "registry", f.registry.opened.String())
 		deleted, err := deleteVersions(ctx, r, subject, numbers, *permanent)
 		if err != nil {
 			return fmt.Errorf("delete from subject %s: %w", subject, err)

@@ -57,7 +57,7 @@ A DELETE prefers your own key to a vended one, and also takes it from korvet.yml
 	f.define(flags)
 	flags.StringVar(&f.catalog, "catalog", "",
 		"`URL` of a broker's HTTP port (default: $"+config.RegistryVariable+", the profile's schema registry, "+
-			"or port 8080 of the first broker)")
+			"or else the broker is asked)")
 	flags.StringArrayVarP(&f.files, "file", "f", nil,
 		"run the statements in this `file` until one fails; - is standard input; repeatable")
 	flags.BoolVar(&f.csv, "csv", false, "print DuckDB's CSV, for programs; for a spreadsheet, use --spreadsheet")
@@ -159,12 +159,8 @@ func (f *sqlFlags) run(ctx context.Context, e *env, args []string) error {
 }
 
 func (f *sqlFlags) runSession(ctx context.Context, e *env, session duckdb.Session) (err error) {
-	// Ctrl-C ends ctx, but in DuckDB it ends only a statement, so logins must go on.
-	session.Catalog, err = f.openCatalog(context.WithoutCancel(ctx), e)
+	session.Catalog, err = f.openCatalog(ctx, e)
 	if err != nil {
-		return usageError{err}
-	}
-	if err := f.checkHTTPAddress(ctx, e, session.Catalog.URL, "--catalog", f.catalog); err != nil {
 		return withCatalogAdvice(err)
 	}
 	namespace, live, err := session.Catalog.Namespace(ctx)
@@ -229,18 +225,24 @@ func (f *sqlFlags) explainMissing(ctx context.Context, e *env, table string) (ad
 }
 
 func (f *sqlFlags) openCatalog(ctx context.Context, e *env) (*duckdb.Catalog, error) {
-	if f.invalid != nil {
-		return nil, f.invalid
-	}
-	address, err := f.httpAddress(e, "--catalog", f.catalog)
+	port, err := f.locateHTTP(ctx, e, "--catalog", f.catalog)
 	if err != nil {
 		return nil, err
 	}
-	client, authorize, err := f.httpClient(ctx, e, address)
+	address, err := port.find(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	// Ctrl-C ends ctx, but in DuckDB it ends only a statement, so logins must go on.
+	client, authorize, err := f.httpClient(context.WithoutCancel(ctx), e, address)
+	if err != nil {
+		return nil, usageError{err}
+	}
 	return &duckdb.Catalog{
 		URL: duckdb.CatalogURL(*address), Client: client, Authorize: authorize,
 		PingKafka: func(ctx context.Context) { f.tryKafka(ctx, e, pingSeeds) },
-	}, err
+	}, nil
 }
 
 // withCatalogAdvice adds what to do about a failed request to the catalog.

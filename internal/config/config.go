@@ -183,10 +183,11 @@ type Worker struct {
 
 // HTTP is the listener of /livez, /readyz and /metrics.
 type HTTP struct {
-	Host  string
-	Port  int // 0 picks a free one
-	Pprof bool
-	TLS   TLS
+	Host           string
+	Port           int // 0 picks a free one
+	AdvertisedPort int // 0 means Port
+	Pprof          bool
+	TLS            TLS
 }
 
 // Log holds the logging settings.

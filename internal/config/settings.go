@@ -261,6 +261,10 @@ func otherSettings() []setting {
 			doc: "Address that the HTTP listener (console, catalog, health checks and metrics) binds."},
 		{name: "korvet.http.port", def: "8080", field: func(c *Config) any { return &c.HTTP.Port }, check: port,
 			doc: "Port of the HTTP listener; 0 picks a free one."},
+		{name: "korvet.http.advertised-port", def: "0",
+			field: func(c *Config) any { return &c.HTTP.AdvertisedPort }, check: port,
+			doc: "Port at which [commands](cli.md#the-http-port) reach the HTTP listener, if a container publishes it " +
+				"under another number. 0 uses the listening port."},
 		{name: "korvet.http.pprof", def: "false", field: func(c *Config) any { return &c.HTTP.Pprof },
 			doc: "Serves Go profiles under /debug/pprof/. They expose internals and cost CPU time, " +
 				"so use them only on trusted networks."},

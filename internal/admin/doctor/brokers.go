@@ -17,8 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
@@ -163,7 +164,7 @@ func (c Check) Client(ctx context.Context, client *kgo.Client) []Finding {
 
 func (d diagnosis) brokers(ctx context.Context) (findings []Finding) {
 	check := Check{Area: "broker"}
-	brokers, clusterID, err := d.readBrokers(ctx)
+	brokers, identity, err := d.readBrokers(ctx)
 	if err != nil {
 		return []Finding{check.Warn("cannot read the list of brokers: "+err.Error(),
 			"resolve the findings about Redis first")}
@@ -182,25 +183,17 @@ func (d diagnosis) brokers(ctx context.Context) (findings []Finding) {
 
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	steps := append(d.kafkaSteps(brokers.Live, clusterID), d.httpSteps(brokers.Live, clusterID)...)
+	steps := append(d.kafkaSteps(brokers.Live, identity.Cluster), d.httpSteps(brokers.Live, identity)...)
 	return append(findings, Run(ctx, steps...)...)
 }
 
-func (d diagnosis) readBrokers(ctx context.Context) (brokers metadata.Brokers, clusterID string, err error) {
+func (d diagnosis) readBrokers(ctx context.Context) (metadata.Brokers, endpoint.Identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	client, err := backend.Client(d.Redis)
-	if err != nil {
-		return brokers, "", err
-	}
-	defer client.Close()
-	brokers, err = metadata.ReadBrokers(ctx, client, d.Namespace, d.Broker.StaleAfter)
-	if err != nil || len(brokers.Live) == 0 {
-		return brokers, "", err
-	}
+
+	brokers, identity, err := direct.Brokers(ctx, d.Config)
 	slices.SortFunc(brokers.Live, func(a, b metadata.Node) int { return cmp.Compare(a.ID, b.ID) })
-	installation, err := metadata.ReadInstallationMarker(ctx, client, d.Namespace)
-	return brokers, installation.ClusterID, err
+	return brokers, identity, err
 }
 
 func (d diagnosis) kafkaSteps(nodes []metadata.Node, clusterID string) (steps []Step) {

@@ -18,19 +18,22 @@ const httpFix = "check korvet.http.host, korvet.http.port and korvet.http.tls, "
 
 // HTTP asks the broker at the URL in Subject for its own view of its health, compares its clock with ours and, if
 // catalog is set, checks its REST catalog. It checks nothing else of a process that is not a broker of the cluster.
-func (c Check) HTTP(ctx context.Context, clusterID string, catalog bool) []Finding {
+func (c Check) HTTP(ctx context.Context, ours endpoint.Identity, catalog bool) []Finding {
 	before := time.Now()
 	resp, body, err := get(ctx, c.Subject+"/readyz")
 	const unchecked = "cannot check the broker's readiness and clock: "
 	if err != nil {
 		return []Finding{c.Warn(unchecked+err.Error(), httpFix)}
 	}
-	switch id := resp.Header.Get(endpoint.ClusterHeader); {
-	case id == "":
+	switch found := endpoint.IdentityIn(resp.Header); {
+	case found.Cluster == "":
 		return []Finding{c.Warn(unchecked+"the process on this port does not identify itself as a broker; "+
 			"it is another program, a storage worker or a broker of version 0.2 or older", httpFix)}
-	case id != clusterID:
-		return []Finding{c.Warn(unchecked+"the broker on this port belongs to another cluster, "+id, httpFix)}
+	case found.Cluster != ours.Cluster:
+		return []Finding{c.Warn(unchecked+"the broker on this port belongs to another cluster, "+found.Cluster, httpFix)}
+	case found.Compare(ours) == endpoint.Copy:
+		return []Finding{c.Warn(unchecked+"the broker on this port belongs to a copy of this cluster, or to its original",
+			httpFix)}
 	}
 	findings := c.readiness(resp, body, before)
 	if catalog {
@@ -88,7 +91,7 @@ func get(ctx context.Context, url string) (*http.Response, string, error) {
 }
 
 // httpSteps assumes that all brokers have our HTTP settings, because they do not register that address.
-func (d diagnosis) httpSteps(nodes []metadata.Node, clusterID string) (steps []Step) {
+func (d diagnosis) httpSteps(nodes []metadata.Node, ours endpoint.Identity) (steps []Step) {
 	scheme := "http://"
 	seen := map[string]bool{}
 	if d.HTTP.TLS.Enabled {
@@ -106,7 +109,7 @@ func (d diagnosis) httpSteps(nodes []metadata.Node, clusterID string) (steps []S
 		url := scheme + net.JoinHostPort(host, strconv.Itoa(d.HTTP.Port))
 		catalog := d.Storage.Remote.Path != "" && d.Storage.Remote.Catalog.Enabled
 		steps = append(steps, func(ctx context.Context) []Finding {
-			return Check{Area: "http", Subject: url}.HTTP(ctx, clusterID, catalog)
+			return Check{Area: "http", Subject: url}.HTTP(ctx, ours, catalog)
 		})
 	}
 	return steps

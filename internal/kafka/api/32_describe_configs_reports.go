@@ -16,6 +16,7 @@ import (
 // Reports makes the reports of package reportwire, without the topics that access hides. It is safe for concurrent use.
 // Clients see the text of its errors.
 type Reports interface {
+	Self() reportwire.Broker
 	Cluster(ctx context.Context, access acl.Access) any
 	Tables(ctx context.Context, access acl.Access) (any, error)
 	Table(ctx context.Context, access acl.Access, name string) (any, error)
@@ -51,6 +52,8 @@ func (h *configHandler) encodeReport(c *call, name string) (_ []byte, err error)
 	topic, isColumns := strings.CutPrefix(name, reportwire.ColumnsPrefix)
 	var report any
 	switch {
+	case name == reportwire.Self: // like the brokers in Metadata, it needs no ACL
+		report = h.reports.Self()
 	case name == reportwire.Cluster:
 		if err := c.require(acl.Describe, acl.Cluster, acl.ClusterName); err != nil {
 			return nil, err

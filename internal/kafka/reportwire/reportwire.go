@@ -1,6 +1,6 @@
 // Package reportwire defines korvet's extension of DescribeConfigs, with which a command that has only a broker's address
-// gets what it would otherwise read from Redis and the store. It uses the Kafka port because clients cannot discover the
-// HTTP port, and the console may be off or refuse other machines.
+// gets what it would otherwise read from Redis and the store. It uses the Kafka port because the HTTP port may be out of
+// reach, and the console may be off or refuse other machines.
 //
 // A request names one report as the only setting of the cluster-wide broker resource. The setting's value is the report
 // in JSON. Other brokers ignore names that they do not know.
@@ -12,12 +12,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/config/endpoint"
 )
 
 const prefix = "korvet.report."
 
 // The names of the reports.
 const (
+	Self        = prefix + "self"    // Broker
 	Cluster     = prefix + "cluster" // korvet cluster info
 	Tables      = prefix + "tables"  // korvet tables list
 	TablePrefix = prefix + "table."  // korvet tables describe; the name of a topic or table follows
@@ -27,6 +30,20 @@ const (
 	// ColumnsPrefix is that of Columns, for korvet produce. The name of a topic follows.
 	ColumnsPrefix = prefix + "columns."
 )
+
+// Broker is what a broker says of itself to any client that has logged in.
+type Broker struct {
+	endpoint.Identity
+	HTTP HTTPListener `json:"http"`
+}
+
+// HTTPListener says where a broker serves the catalog, the schema registry and the JSON API. It is zero if unknown.
+type HTTPListener struct {
+	Host           string `json:"host,omitempty"` // empty if it listens on all addresses
+	Port           int    `json:"port"`
+	AdvertisedPort int    `json:"advertised_port,omitempty"`
+	TLS            bool   `json:"tls"`
+}
 
 // Columns is what decides which columns a topic's next records get. Unlike a table's description, it costs the broker
 // no listing of the store.

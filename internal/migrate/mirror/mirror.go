@@ -110,6 +110,7 @@ type Move struct {
 	writable bool // topics may be created and changed
 
 	sourceCluster string  // its id
+	betweenCopies bool    // see requireCopy
 	targetBrokers []int32 // as of the last refresh
 	topics        map[string]*topic
 	created       []string  // the mirrors that this run has created, and has not found deleted

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/migrate"
 )
@@ -198,10 +199,33 @@ func (m *Move) listTopics(ctx context.Context) (listed [2]map[string]*kmsg.Metad
 	}
 	m.sourceCluster = clusters[source]
 	if clusters[source] == clusters[target] {
-		return listed, permanentf("%s and %s are the same cluster, and offsets can be kept only in another one",
-			m.o.From.Name, m.o.To.Name)
+		return listed, m.requireCopy(ctx)
 	}
 	return listed, nil
+}
+
+// requireCopy fails unless two sides with one cluster id are separate installations, such as a restored backup and its
+// original.
+func (m *Move) requireCopy(ctx context.Context) error {
+	if m.betweenCopies {
+		return nil
+	}
+
+	var identities [2]endpoint.Identity
+	for _, s := range []side{source, target} {
+		broker, _, err := kafkaadmin.Identify(ctx, m.clusters[s].Client)
+		if err != nil {
+			return fmt.Errorf("identify the %s: %w", s, err)
+		}
+		identities[s] = broker.Identity
+	}
+
+	m.betweenCopies = identities[source].Compare(identities[target]) == endpoint.Copy
+	if !m.betweenCopies {
+		return permanentf("%s and %s are the same cluster, and offsets can be kept only in another one",
+			m.o.From.Name, m.o.To.Name)
+	}
+	return nil
 }
 
 // updateTopic returns the topic that both sides describe. It is a new one if either side has been re-created.

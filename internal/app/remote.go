@@ -11,6 +11,8 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
 )
@@ -54,12 +56,15 @@ func (p *parts) openRemote(ctx context.Context) (err error) {
 	return err
 }
 
-// objects returns the remote tier for deleting tables, or a nil interface without one.
+// objects returns what deletes the files of tables, or a nil interface without a remote tier.
 func (p *parts) objects() deletion.Objects {
 	if p.tier == nil {
 		return nil
 	}
-	return p.tier
+	return &recovery.TableRemover{
+		Live: p.store, Archive: recoveryfile.NewArchive(p.tier.Store, p.tier.NamespaceFolder()), Comparison: p.rewind,
+		DeleteFiles: p.tier.Clear,
+	}
 }
 
 // confirmedTables is the registry for the components that create and delete tables in the store.

@@ -15,9 +15,9 @@ import (
 // may be nil.
 func (a *attempt) describe(ctx context.Context, v *versions, id uuid.UUID, table *remote.Found) (Topic, error) {
 	inBackup := v.saved != nil && v.saved.ID == id
-	p := &Plan{}
-	if inBackup {
-		p.Backup = &Backup{Time: a.saved.Time}
+	p := &Plan{Backup: &Backup{}}
+	if a.saved != nil {
+		p.Backup.Time = a.saved.Time
 	}
 	if table == nil {
 		return p.untiered(*v.saved), nil
@@ -156,8 +156,8 @@ func (a *attempt) protectRecords(t *Topic) {
 	a.note(fix, "topic %s was restored without a recovery file, so its retention is suspended", t.Name)
 }
 
-// RemoveDeletedLogs deletes the logs of deleted topics whose keys a later topic needs. They return when the Redis for
-// messages, or a shard, is rewound and the metadata is not.
+// RemoveDeletedLogs deletes the logs of deleted topics whose keys a later topic needs, and detaches logs from deleted
+// tables. Both return when the Redis for messages, or a shard, is rewound and the metadata is not.
 func (c *CatchUp) RemoveDeletedLogs(ctx context.Context) error {
 	// A single Redis rewinds its logs and its metadata together.
 	if c.MessagesRestorer == nil && !c.Metadata.Sharded() {
@@ -194,5 +194,5 @@ func (c *CatchUp) RemoveDeletedLogs(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return c.detachUntieredLogs(ctx)
 }

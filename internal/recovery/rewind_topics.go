@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/remote"
@@ -28,8 +29,10 @@ type versions struct {
 	name   string
 	have   *metadata.Topic     // the topic in Redis
 	entry  *metadata.Table     // the table that Redis has registered for that topic
-	saved  *recoveryfile.Topic // the topic in the backup
+	saved  *recoveryfile.Topic // the topic in the backup, or in a later drop record
 	tables []*remote.Found     // the tables in the store that are readable, and not being deleted
+
+	returned bool // noteReturn has reported it
 }
 
 // restoreTopics settles every topic name. A failure of one does not hold up the others.
@@ -141,14 +144,47 @@ func (a *attempt) restoreTopic(ctx context.Context, v *versions) error {
 			return err
 		}
 		if gone && v.tableOf(id) == nil {
-			a.Log.Warn("Redis had forgotten the deletion of a topic: deleting it again", "topic", v.name, "id", id)
-			return a.deleteTopic(ctx, v.have)
+			done, err := a.deleteUnlessUsed(ctx, v)
+			if done || err != nil {
+				return err
+			}
 		}
 		if time.UnixMilli(v.have.CreatedMs).Add(backupDelay).Before(a.saved.Time) {
-			a.note("delete it again if it is not needed", "the deleted topic %s has returned", v.name)
+			a.noteReturn(v)
 		}
 	}
+	return a.keepTopic(ctx, v)
+}
+
+// keepTopic settles a name for which Redis has the latest topic.
+func (a *attempt) keepTopic(ctx context.Context, v *versions) error {
+	if err := a.restoreSharedStarts(ctx, v); err != nil {
+		return err
+	}
+
+	dropped, err := a.wasDropped(ctx, v)
+	lacksTable := topicconfig.Tiered(v.have.Configs) && v.entry == nil && v.tableOf(v.have.ID) == nil
+	switch {
+	case err != nil:
+		return err
+	case dropped:
+		return a.repeatDrop(ctx, v)
+	case lacksTable && a.listing.Drops.HasTopic(v.have.ID):
+		return a.completeDrop(ctx, v)
+	}
 	return a.updateTopic(ctx, v)
+}
+
+func (a *attempt) noteReturn(v *versions) {
+	if !v.returned {
+		a.note("delete it again if it is not needed", "the deleted topic %s has returned", v.name)
+	}
+	v.returned = true
+}
+
+func (a *attempt) deleteAgain(ctx context.Context, v *versions) error {
+	a.Log.Warn("Redis had forgotten the deletion of a topic: deleting it again", "topic", v.name, "id", v.have.ID)
+	return a.deleteTopic(ctx, v.have)
 }
 
 // latestID returns the id of the name's latest topic that is not known to be deleted, or uuid.Nil.

@@ -58,7 +58,12 @@ func (a *Archive) locationOf(v version) string {
 }
 
 // list returns the versions of one cluster, or of all if the id is empty, by falling number.
-func (a *Archive) list(ctx context.Context, clusterID string) (found []version, err error) {
+func (a *Archive) list(ctx context.Context, clusterID string) ([]version, error) {
+	return a.listWith(ctx, clusterID, func(objstore.Object) {})
+}
+
+// listWith is list, and calls other for each object that is no version.
+func (a *Archive) listWith(ctx context.Context, clusterID string, other func(objstore.Object)) (found []version, err error) {
 	folder := a.root
 	if clusterID != "" {
 		folder += clusterID + "/"
@@ -69,8 +74,10 @@ func (a *Archive) list(ctx context.Context, clusterID string) (found []version, 
 		v.clusterID, name, _ = strings.Cut(strings.TrimPrefix(o.Location, a.root), "/")
 		name, v.saved = strings.CutPrefix(name, savedPrefix)
 		v.number, _ = strconv.ParseInt(strings.TrimSuffix(name, suffix), 10, 64)
-		if a.locationOf(v) == o.Location { // anything else is not ours
+		if a.locationOf(v) == o.Location {
 			found = append(found, v)
+		} else {
+			other(o)
 		}
 		return nil
 	})

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
@@ -29,12 +31,18 @@ type Listing struct {
 	Number int64
 	// Shared is set if another cluster has backups in the same folder.
 	Shared bool
+	Drops  Drops
 }
 
 // Survey lists the archive for a cluster. It reads no backup.
 func (a *Archive) Survey(ctx context.Context, clusterID string) (Listing, error) {
-	all, err := a.list(ctx, "")
-	var listing Listing
+	listing := Listing{Drops: Drops{}}
+	all, err := a.listWith(ctx, "", func(o objstore.Object) {
+		if name, isDrop := strings.CutPrefix(o.Location, a.dropPrefix(clusterID)); isDrop {
+			listing.Drops[name] = o.Modified
+		}
+	})
+
 	for _, v := range all {
 		if v.clusterID == clusterID {
 			listing.Number = max(listing.Number, v.number)

@@ -66,6 +66,9 @@ var raiseLocalLua string
 //go:embed scripts/untier.lua
 var untierLua string
 
+//go:embed scripts/untier_at.lua
+var untierAtLua string
+
 //go:embed scripts/trim_head.lua
 var trimHeadLua string
 
@@ -98,6 +101,7 @@ var (
 	lowerTieredScript   = redisio.NewScript(guardLua + lowerTieredLua)
 	raiseLocalScript    = redisio.NewScript(guardLua + raiseLocalLua)
 	untierScript        = redisio.NewScript(guardLua + epochsLua + untierLua)
+	untierAtScript      = redisio.NewScript(guardLua + untierAtLua + epochsLua + untierLua)
 	trimHeadScript      = redisio.NewScript(guardLua + trimHeadLua)
 	updateSegmentScript = redisio.NewScript(guardLua + estimateLua + updateSegmentLua)
 

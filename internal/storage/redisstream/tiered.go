@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 )
@@ -99,4 +100,14 @@ func (s *Store) Untier(ctx context.Context, keys Keys, c Claim) (start int64, er
 		return 0, fmt.Errorf("detach remote tier: %w", err)
 	}
 	return start, nil
+}
+
+// UntierAt is Untier for a caller that holds no lease. It does nothing if the local start has risen above the given one,
+// because the records in between may be in a new table.
+func (s *Store) UntierAt(ctx context.Context, keys Keys, c Claim, localStart int64) error {
+	args := []string{compactedTierMark, tableHistoryMark, strconv.FormatInt(localStart, 10)}
+	if _, err := s.runOffsetScript(ctx, untierAtScript, keys, c, []string{keys.Epochs}, args); err != nil {
+		return fmt.Errorf("detach remote tier: %w", err)
+	}
+	return nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // release is the version of the next or this release.
-const release = "0.7.0"
+const release = "0.8.0"
 
 func newVersion(e *env) *cobra.Command {
 	return &cobra.Command{

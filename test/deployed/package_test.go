@@ -18,8 +18,15 @@ func (g *guest) install(file string) {
 }
 
 func TestAnUpgradeOfThePackageKeepsTheDataThroughAReboot(t *testing.T) {
+	// The package of 0.6.0 uses the distribution's Redis, and later ones run their own beside it.
+	for version, redisUsers := range map[string]string{"0.6.0": "redis", "0.7.0": "korvet redis"} {
+		t.Run(version, func(t *testing.T) { upgradePackage(t, version, redisUsers) })
+	}
+}
+
+func upgradePackage(t *testing.T, version, redisUsers string) {
 	g := startGuest(t)
-	g.install("korvet-0.6.0.deb")
+	g.install("korvet-" + version + ".deb")
 	g.run("systemctl enable --now korvet")
 	awaitReady(t)
 	job := startJob(t, "trips")
@@ -33,7 +40,7 @@ func TestAnUpgradeOfThePackageKeepsTheDataThroughAReboot(t *testing.T) {
 	awaitReady(t)
 	g.run("cmp /proc/$(systemctl show korvet --property MainPID --value)/exe /payload/korvet")
 	continueJob(t, job)
-	g.expect("ps -C redis-server -o user=", "redis")
+	g.expect("ps -C redis-server -o user= | sort -u | xargs", redisUsers)
 }
 
 func TestANewInstallationSurvivesPowerFailures(t *testing.T) {

@@ -77,6 +77,7 @@ unpack_binary arm64 "$guest/korvet-arm64"
 "$payload/korvet" duckdb download --index-url "$index" "$payload/wheels"
 "$payload/korvet" duckdb download --index-url "$index" --platform linux/arm64 "$guest/wheels-arm64"
 package_release b71c006c 0.6.0
+package_release 0c85a792 0.7.0
 build_images
 install_from_conda_forge "$guest/node" kubernetes-node coredns
 cp "$guest"/node/bin/{kubelet,coredns} "$payload"

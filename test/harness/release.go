@@ -19,12 +19,15 @@ const (
 	Format4 = "171e94942a8bb8d158f91e946bc8318410da3566" // 0.4.0
 	Format5 = "bb16755042ab1ca5dfaed8139fa4b0a8971c0fe3" // 0.5.0
 	Format6 = "b71c006cd262dabca8f2cdf77402812631719919" // 0.6.0
+	Format7 = "0c85a7924f59f89cfbdfdebd6d3497f79eb969a7" // 0.7.0
 
-	LastRelease = Format6
+	LastRelease = Format7
 )
 
 // Releases lists the released commits, oldest first.
-func Releases() []string { return []string{Format1, Format2, Format3, Format4, Format5, Format6} }
+func Releases() []string {
+	return []string{Format1, Format2, Format3, Format4, Format5, Format6, Format7}
+}
 
 // ErrNoHistory means that a shallow checkout lacks a released commit.
 var ErrNoHistory = errors.New("not in this checkout: run git fetch --unshallow")

@@ -58,6 +58,9 @@ func requireWholeAfter(t *testing.T, commit string, format int, step func(*insta
 	if format >= 6 {
 		checks = append(checks, in.writeUnprefixed(), in.writeProtected())
 	}
+	if format >= 7 {
+		checks = append(checks, in.writePrefixed(), in.writeDroppedValues(), in.writeStreamsGroup())
+	}
 	for topic, offset := range in.cold {
 		awaitCold(t, in.admin, offset, topic)
 	}

@@ -7,8 +7,10 @@ import (
 	"io"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/backup/repository"
+	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
@@ -78,6 +80,9 @@ func (r *Restoration) AdoptRedis(ctx context.Context, redis Redis) error {
 	}
 
 	if err := txncoord.EndTimeline(ctx, redis.Metadata.Redis, r.Manifest.Namespace); err != nil {
+		return err
+	}
+	if err := groupcoord.RequireRejoin(ctx, redis.Metadata.Redis, r.Manifest.Namespace, time.Minute); err != nil {
 		return err
 	}
 	return redis.Metadata.Detach(ctx)

@@ -2,9 +2,14 @@ package tornwrite
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
+	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 // protectStreams protects the streams that a worker was restructuring when Redis stopped, and has Redis rewrite its
@@ -14,14 +19,18 @@ func (s *sweep) protectStreams(ctx context.Context, partitions []*partition) err
 		return nil
 	}
 	if !slices.ContainsFunc(partitions, func(p *partition) bool { return len(p.restructured) > 0 }) {
-		// korvet does not depend on this rewrite. It keeps a torn append from reaching native readers.
-		_, err := s.doAll(ctx, []string{"BGREWRITEAOF"})
-		return err
+		// This rewrite keeps a torn append from reaching native readers, and removes those of earlier versions.
+		err := s.startRewrite(ctx)
+		if err != nil && s.first {
+			s.log.Warn("if this Redis has crashed under korvet 0.7.0 or earlier, run BGREWRITEAOF before its next restart: "+
+				"a torn write of that time could replace acknowledged records", "error", err)
+		}
+		return nil
 	}
 
 	// A rewrite is preferred, because the copy of a stream can exceed maxmemory.
 	s.log.Info("Redis stopped during a compaction or merge: waiting until its append-only file is rewritten")
-	rewriteErr := s.primary.RewriteAOF(ctx)
+	rewriteErr := s.awaitRewrite(ctx)
 	if rewriteErr != nil {
 		s.log.Info("copying the affected streams instead of rewriting the append-only file", "reason", rewriteErr)
 	}
@@ -34,6 +43,36 @@ func (s *sweep) protectStreams(ctx context.Context, partitions []*partition) err
 		}
 	}
 	return nil
+}
+
+// startRewrite also succeeds if another process has started one.
+func (s *sweep) startRewrite(ctx context.Context) error {
+	_, err := s.do(ctx, "BGREWRITEAOF")
+	if err != nil && strings.Contains(err.Error(), "in progress") {
+		return nil
+	}
+	return err
+}
+
+// awaitRewrite returns once any process's rewrite has replaced the file that the server has started from.
+func (s *sweep) awaitRewrite(ctx context.Context) error {
+	const poll = 100 * time.Millisecond
+	if err := s.startRewrite(ctx); err != nil {
+		return err
+	}
+
+	for wait.Sleep(ctx, poll) {
+		info, err := s.do(ctx, "INFO", "persistence")
+		if err != nil || !usesLoadedFile(info.Str) {
+			return err
+		}
+		running := redisconn.InfoField(info.Str, "aof_rewrite_in_progress") == "1"
+		scheduled := redisconn.InfoField(info.Str, "aof_rewrite_scheduled") == "1"
+		if !running && !scheduled {
+			return errors.New("the rewrite has failed: see the server's log")
+		}
+	}
+	return ctx.Err()
 }
 
 // protectStream runs stream.lua until the i-th restructured stream is done.

@@ -34,6 +34,7 @@ type sweep struct {
 	primary redisconn.NewPrimary
 	log     *slog.Logger
 	protect bool            // the append-only file may have a fragment that Redis has not applied yet
+	first   bool            // no run of the server has been swept
 	keys    map[string]bool // those that are still to be protected
 }
 
@@ -55,11 +56,8 @@ func (sw Sweeper) Sweep(ctx context.Context, primary redisconn.NewPrimary) error
 		return nil
 	}
 
-	err = s.run(ctx, mark)
-	if refusal, refused := err.(resp.Error); refused && redisconn.Redirected(refusal) {
-		return nil // The mark's slot is migrating, so the next process repeats the sweep.
-	}
-	return err
+	s.first = sweptRun == ""
+	return s.run(ctx, mark)
 }
 
 // usesLoadedFile reports whether a server still appends to the file that it has started from, given its INFO.
@@ -78,12 +76,19 @@ func (s *sweep) run(ctx context.Context, mark string) error {
 		return nil
 	}
 
+	// Any mark makes the next process finish this sweep, even if the file has been rewritten by then.
+	if s.first {
+		if err := s.setMark(ctx, mark, "begun"); err != nil {
+			return err
+		}
+	}
+
 	partitions, err := s.sweepPartitions(ctx)
 	if err != nil {
 		return fmt.Errorf("sweep partitions: %w", err)
 	}
 	if !s.protect {
-		_, err := s.do(ctx, "DEL", mark)
+		_, err := s.doAll(ctx, []string{"DEL", mark})
 		return err
 	}
 
@@ -96,7 +101,12 @@ func (s *sweep) run(ctx context.Context, mark string) error {
 
 	s.log.Info("protected the data from a write that a crash may have torn in Redis's append-only file",
 		"partitions", len(partitions), "took", time.Since(began).Round(time.Millisecond))
-	_, err = s.do(ctx, "EVAL", markLua, "1", mark, s.primary.RunID)
+	return s.setMark(ctx, mark, s.primary.RunID)
+}
+
+// setMark does nothing while the mark's slot is migrating. The next process then repeats the sweep.
+func (s *sweep) setMark(ctx context.Context, mark, value string) error {
+	_, err := s.doAll(ctx, []string{"EVAL", markLua, "1", mark, value})
 	return err
 }
 

@@ -223,3 +223,22 @@ func TestForeignEntriesAndKeysThatExpireStay(t *testing.T) {
 		t.Errorf("the stream has %d entries, want 4; the key's TTL is %d", length, ttl)
 	}
 }
+
+func TestAnAbandonedSweepIsReportedUnlessItsRewriteHasEnded(t *testing.T) {
+	for _, rewritten := range []bool{false, true} {
+		f := newFixture(t)
+		populate(f)
+		f.do("SET", "korvet:storage:swept", "begun")
+		f.do("HSET", keys.Leader, "swept", f.Info("run_id"), "copying", "0")
+		if rewritten {
+			f.must(nil, f.admin.RewriteAOF(t.Context()))
+			f.sweep()
+		}
+
+		f.restart(f.ReadAOF())
+		f.sweep()
+		if reported := len(f.damaged) > 0; reported == rewritten {
+			t.Errorf("rewritten: %v, but the damage is %v", rewritten, f.damaged)
+		}
+	}
+}

@@ -12,6 +12,11 @@ local r = redis.call('HMGET', registry, 'open', 'restructuring')
 local open, restructuring = r[1] or '0', r[2] or ''
 
 local inUse = token ~= ARGV[2] or open ~= ARGV[3] -- so another process has finished the sweep
+local protect = ARGV[4] == '1'
+if swept == ARGV[1] and copying and not protect then -- A rewrite has ended after the process that waited for it.
+  redis.call('HDEL', leader, 'copying')
+  redis.call('UNLINK', streamCopy)
+end
 if swept == ARGV[1] or inUse then return {0, 0, ''} end
 redis.call('HDEL', leader, 'gap', 'fencing', 'copying', 'swept') -- after this write a full Redis accepts the next ones
 
@@ -56,7 +61,6 @@ if tornMs and exists(stream) then -- The last id's sequence is the log's end. It
 end
 
 -- The copy of the abort index leaves out the aborts of removed markers.
-local protect = ARGV[4] == '1'
 if protect or tornMs then
   remove(spare)
   for id, fields in entries(aborts, '0-0', '+') do

@@ -17,8 +17,12 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
-// jointStopWindow is how long before a broker's stop its Redis may have gone for both to count as one shutdown.
-const jointStopWindow = 10 * time.Second
+const (
+	// jointStopWindow is how long before a broker's stop its Redis may have gone for both to count as one shutdown.
+	jointStopWindow = 10 * time.Second
+	// stopPingLimit is how long a stopping broker waits for the servers with its records to respond.
+	stopPingLimit = 2 * time.Second
+)
 
 func (p *parts) newCrashDetector() *crash.Detector {
 	d := &crash.Detector{
@@ -30,7 +34,9 @@ func (p *parts) newCrashDetector() *crash.Detector {
 		},
 		Timeout: p.cfg.Redis.Timeout, Log: p.log,
 	}
-	if p.messages != nil {
+	if p.cfg.Redis.Peers.Enabled() && p.member == nil { // The members report their cluster's losses.
+		d.Redis = nil
+	} else if p.messages != nil {
 		d.Redis = append(d.Redis, crashRedis(p.cfg.Messages, p.messages))
 	}
 	return d
@@ -52,6 +58,11 @@ func crashRedis(settings config.Redis, client rueidis.Client) crash.Redis {
 
 // checkPredecessor runs before this broker's registration replaces that of its previous process.
 func (p *parts) checkPredecessor(ctx context.Context) {
+	// Another broker cannot know of a shutdown with Redis, and may have reported it. After an error, that report stays.
+	if stop, _ := p.store.Cluster.Predecessor(); p.owner.stoppedWithRedis(stop.Node) {
+		_ = metadata.AcknowledgeLosses(ctx, p.redis, p.cfg.Namespace, []metadata.Loss{{ID: crash.LossID(stop.Node)}})
+	}
+
 	err := p.crashes.CheckPredecessor(ctx)
 	if err != nil && ctx.Err() == nil {
 		p.log.Warn("this broker did not stop cleanly, and cannot check yet whether Redis has lost its last writes",
@@ -76,6 +87,23 @@ func (p *parts) recordCrash(ctx context.Context, loss metadata.Loss) error {
 	return err
 }
 
+// stayIfRecordsAreDown keeps a stopping broker registered while a server with records is down. That server may return
+// without the broker's last writes, and the one with the registration would know nothing of it.
+func (p *parts) stayIfRecordsAreDown(ctx context.Context) {
+	if p.crashes.OneServer {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, stopPingLimit)
+	defer cancel()
+	err := redisconn.EachPrimary(p.recordsClient(), func(primary rueidis.Client) error {
+		return primary.Do(ctx, primary.B().Ping().Build()).Error()
+	})
+	if err != nil {
+		p.store.Cluster.StayRegistered(err)
+	}
+}
+
 // leave removes this broker's registration. A machine that shuts down can stop Redis first, and the registration would
 // then pass for the trace of a crash. That Redis has closed its connections, whereas one without power is silent.
 func (p *parts) leave(ctx context.Context, stopBegan time.Time) {
@@ -86,7 +114,7 @@ func (p *parts) leave(ctx context.Context, stopBegan time.Time) {
 	p.log.Warn("stopping: other brokers were not notified", "error", err)
 
 	heartbeat, age := p.store.Cluster.LastHeartbeat()
-	stoppedTogether := age-time.Since(stopBegan) < jointStopWindow
+	stoppedTogether := p.crashes.OneServer && age-time.Since(stopBegan) < jointStopWindow
 	if stoppedTogether && !redisconn.AnySilent(p.redis) {
 		p.owner.noteStopWithRedis(heartbeat)
 	}

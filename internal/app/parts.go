@@ -331,6 +331,7 @@ func explainSuperseded(err error) error {
 func (p *parts) drain(ctx context.Context) {
 	began := time.Now()
 	if p.kafka != nil {
+		p.stayIfRecordsAreDown(ctx)
 		p.kafka.drain(ctx)
 	}
 	if err := p.logs.Close(ctx); err != nil {

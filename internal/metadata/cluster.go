@@ -34,6 +34,7 @@ type Cluster struct {
 	changes    chan struct{}          // capacity 1
 
 	conflict atomic.Pointer[addressConflict] // see AddressConflict
+	staysFor atomic.Pointer[error]           // see StayRegistered
 
 	// registration makes Leave wait for the heartbeats in flight, which would register this broker again.
 	registration sync.RWMutex
@@ -165,6 +166,9 @@ func (c *Cluster) Leave(ctx context.Context) error {
 	c.registration.Lock()
 	defer c.registration.Unlock()
 	c.left = true
+	if cause := c.staysFor.Load(); cause != nil {
+		return fmt.Errorf("the registration stays as the trace of a possible loss: %w", *cause)
+	}
 	return c.deregister(ctx)
 }
 

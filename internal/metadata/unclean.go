@@ -49,6 +49,9 @@ func (c *Cluster) MarkChecked(ctx context.Context, stop UncleanStop) error {
 	return nil
 }
 
+// StayRegistered makes this broker's stop unclean: Leave only ends its heartbeats, and fails with cause.
+func (c *Cluster) StayRegistered(cause error) { c.staysFor.Store(&cause) }
+
 // LastHeartbeat returns this broker's registration as Redis has last shown it, and its age.
 func (c *Cluster) LastHeartbeat() (Node, time.Duration) {
 	c.mu.Lock()

@@ -3,7 +3,6 @@ package production
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,6 +82,13 @@ func (r *crashRig) losses() []metadata.Loss {
 	losses, err := metadata.ReadLosses(r.t.Context(), r.Redis.Client(), "korvet")
 	r.must(losses, err)
 	return losses
+}
+
+// awaitCheck waits until a survivor has checked the stop of a broker.
+func (r *crashRig) awaitCheck(id string) {
+	redistest.Eventually(r.t, "the check of broker "+id, func() bool {
+		return !strings.Contains(r.Redis.Text("HGET", "korvet:broker:nodes", id), "redis_run")
+	})
 }
 
 func TestATornAppendReplacesNoAcknowledgedRecord(t *testing.T) {
@@ -183,20 +189,13 @@ func TestASurvivorReportsOnlyTheBrokerThatDiedWithRedis(t *testing.T) {
 	start := func(id int) *harness.Broker {
 		return harness.Start(t, harness.Options{Own: true, Redis: r.Redis, Args: []string{fmt.Sprint("--korvet.broker.id=", id)}})
 	}
-	awaitCheck := func(id string) {
-		redistest.Eventually(t, "the check of broker "+id, func() bool {
-			var registration map[string]any
-			r.must(nil, json.Unmarshal([]byte(r.Redis.Text("HGET", "korvet:broker:nodes", id)), &registration))
-			return registration["redis_run"] == nil
-		})
-	}
 	early, late := start(7), start(8)
 
 	early.Kill9()
-	awaitCheck("7")
+	r.awaitCheck("7")
 	late.Kill9()
 	r.Redis.Restart()
-	awaitCheck("8")
+	r.awaitCheck("8")
 	if losses := r.losses(); len(losses) != 1 || !slices.Equal(losses[0].Brokers, []int32{8}) {
 		t.Errorf("the losses are %+v, want one of broker 8", losses)
 	}
@@ -213,5 +212,37 @@ func TestASurvivorReportsALostChangeWithoutReplicas(t *testing.T) {
 	redistest.Eventually(t, "the loss", func() bool { return r.Redis.Text("HLEN", "korvet:storage:losses") == "1" })
 	if loss := r.losses()[0]; loss.Kind != metadata.RedisRewound {
 		t.Errorf("the loss is %+v, want a rewind", loss)
+	}
+}
+
+func TestAStopWhileTheRedisForRecordsIsDownIsReported(t *testing.T) {
+	t.Parallel()
+	records := redistest.Start(t, append(redistest.RecommendedUser(), "--appendonly", "yes", "--appendfsync", "no")...)
+	r := startCrashRig(t, "--korvet.storage.local.redis.uri="+records.URI())
+	onDisk := records.ReadAOF()
+	r.produce("lost", 1)
+
+	records.Kill()
+	r.Stop()
+	records.RestartWithAOF(onDisk)
+	r.Restart()
+	if losses := r.losses(); len(losses) != 1 || losses[0].Kind != metadata.Crash {
+		t.Errorf("the losses are %+v, want one crash", losses)
+	}
+}
+
+func TestABrokerThatWasShutDownWithRedisWithdrawsAnothersReport(t *testing.T) {
+	t.Parallel()
+	r := startCrashRig(t)
+	other := harness.Start(t, harness.Options{Own: true, Redis: r.Redis, Args: []string{"--korvet.broker.id=7"}})
+	r.Redis.Shutdown()
+	other.Stop()
+	r.Redis.Restart()
+	r.awaitCheck("7")
+	reported := r.losses()
+
+	other.Restart()
+	if left := r.losses(); len(reported) != 1 || len(left) > 0 {
+		t.Errorf("of the losses %+v, %+v are left", reported, left)
 	}
 }

@@ -93,6 +93,9 @@ func (d *Detector) checkAll(ctx context.Context) error {
 	return nil
 }
 
+// LossID is the id of the loss that any broker records for a process.
+func LossID(n metadata.Node) string { return "crash:" + n.BootID.String() }
+
 // check records a stop's possible loss, if there is one.
 func (d *Detector) check(ctx context.Context, stop metadata.UncleanStop) (bool, error) {
 	lost, err := d.mayHaveLost(ctx, stop)
@@ -101,7 +104,7 @@ func (d *Detector) check(ctx context.Context, stop metadata.UncleanStop) (bool, 
 	}
 
 	loss := metadata.Loss{
-		ID: "crash:" + stop.BootID.String(), Kind: metadata.Crash, TimeMs: time.Now().UnixMilli(),
+		ID: LossID(stop.Node), Kind: metadata.Crash, TimeMs: time.Now().UnixMilli(),
 		SinceMs: stop.SeenMs, Brokers: []int32{stop.ID},
 	}
 	if !d.OneServer { // Another server may have failed at any time since the broker started.

@@ -48,16 +48,17 @@ func (e External) MayHaveLost(ctx context.Context, run string, heartbeat time.Ti
 
 	// Every primary is asked before Run is compared, because Run describes the servers that were last reached.
 	mayHaveLost := false
-	for address, primary := range e.Client.Nodes() {
+	err := redisconn.EachPrimary(e.Client, func(primary rueidis.Client) error {
 		info, err := primary.Do(ctx, primary.B().Info().Section("server").Build()).ToString()
 		if err != nil && !redisconn.Unsupported(err) {
-			return false, fmt.Errorf("ask %s for its uptime: %w", address, err)
+			return fmt.Errorf("read the uptime: %w", err)
 		}
 		if mayHaveStartedAfter(info, heartbeat) && !syncsEveryWrite(ctx, primary) {
 			mayHaveLost = true
 		}
-	}
-	return mayHaveLost && e.Run() != run, nil
+		return nil
+	})
+	return mayHaveLost && e.Run() != run, err
 }
 
 // mayHaveStartedAfter tells a restarted server from a promoted replica, which has the writes that it has confirmed.

@@ -46,6 +46,22 @@ func (c *client) Nodes() map[string]rueidis.Client {
 	return nodes
 }
 
+// EachPrimary calls use for every one of a client's Nodes, until that fails. It also fails if they lack a primary, as
+// they do once a Cluster has marked it as down.
+func EachPrimary(c rueidis.Client, use func(primary rueidis.Client) error) error {
+	nodes := c.Nodes()
+	if own, ok := c.(*client); ok && len(nodes) < len(own.topology.Primaries()) {
+		return ErrNoPrimary
+	}
+
+	for address, primary := range nodes {
+		if err := use(primary); err != nil {
+			return fmt.Errorf("redis at %s: %w", address, err)
+		}
+	}
+	return nil
+}
+
 // primaryClient is one of a client's Nodes.
 type primaryClient struct {
 	rueidis.Client

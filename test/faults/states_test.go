@@ -118,7 +118,10 @@ func TestEveryStateOfRedisHasItsErrorCode(t *testing.T) {
 			redistest.Eventually(t, "the broker to notice that its connection ended", func() bool { return w.connectionsEnded() > before })
 		}
 	}
-	redis.Do("EVAL", "for i = 1, 20000 do redis.call('RPUSH', 'filler', i) end", "0") // something to load
+	restartLoading := func() { // Earlier commands would load at once, since the broker has had the file rewritten.
+		redis.Do("EVAL", "for i = 1, 20000 do redis.call('RPUSH', 'filler', i) end", "0")
+		redis.RestartLoading()
+	}
 	states := []struct {
 		name     string
 		enter    func()
@@ -131,7 +134,7 @@ func TestEveryStateOfRedisHasItsErrorCode(t *testing.T) {
 			func() { redis.Do("REPLICAOF", "NO", "ONE") },
 			kerr.NotLeaderForPartition, false},
 		{"away", noticed(redis.Kill), redis.Restart, kerr.NotLeaderForPartition, true},
-		{"loading", noticed(redis.RestartLoading), redis.FinishLoading, kerr.NotLeaderForPartition, true},
+		{"loading", noticed(restartLoading), redis.FinishLoading, kerr.NotLeaderForPartition, true},
 		{"snapshot failing", func() { failSnapshot(t, redis) }, func() { healSnapshot(t, redis) }, kerr.KafkaStorageError, false},
 		{"too few replicas to write",
 			func() { redis.Do("CONFIG", "SET", "min-replicas-to-write", "1") },

@@ -170,7 +170,7 @@ func (l *ledger) measured(c command) float64 {
 		l.reply(c.args...)
 		return cost
 	case "UNLINK", "EXISTS", "EXPIRE", "PERSIST", "XSETID", "XGROUP", "HSET", "HDEL", "HSETNX", "SET", "SADD", "SREM",
-		"ZADD", "ZREM":
+		"ZADD", "ZREM", "INCR":
 		l.reply(c.args...)
 		return perWord * float64(len(c.args))
 	case "XRANGE", "XREVRANGE", "XINFO", "XLEN", "XPENDING", "GET", "HGET", "HMGET", "HGETALL", "HKEYS", "HVALS", "HLEN", "HEXISTS", "HSCAN",

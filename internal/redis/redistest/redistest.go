@@ -79,7 +79,7 @@ func (s *Server) Kill() {
 	if s.cmd == nil {
 		return
 	}
-	_ = s.cmd.Process.Kill() // it may have ended by itself
+	kill(s.cmd.Process)
 	<-s.done
 	s.cmd = nil
 }

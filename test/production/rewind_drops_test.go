@@ -84,7 +84,12 @@ func (r *rewindRig) continuesFrom(messages *redistest.Server, job *harness.Job, 
 	r.Helper()
 	job.Produce(r.T, 200)
 	r.awaitOffset(messages, job.Topic, "start", start)
+	r.expectRecordsFrom(job, start)
+}
 
+// expectRecordsFrom requires that a consumer of the whole log gets exactly the records from start on.
+func (r *rewindRig) expectRecordsFrom(job *harness.Job, start int) {
+	r.Helper()
 	client := manualClient(r.T, r.Seeds(), kgo.ConsumeTopics(job.Topic))
 	next := start
 	redistest.Eventually(r.T, "the records of "+job.Topic, func() bool {
@@ -137,9 +142,14 @@ func TestLogsStayReadableIfRedisForgetsWhatLeftTheStore(t *testing.T) {
 
 	r.rewind(false)
 
-	for name, start := range map[string]int{"off": 50, "empty": 50, "refilled": 50, "ahead": 90, "trimmed": 60} {
+	for name, start := range map[string]int{"off": 50, "empty": 50, "refilled": 50, "trimmed": 60} {
 		r.continuesFrom(r.Redis, jobs[name], start)
 	}
+
+	// If the new table had not stored its start yet, this log begins with the empty offsets 70 to 89.
+	jobs["ahead"].Produce(t, 200)
+	r.expectRecordsFrom(jobs["ahead"], 90)
+
 	if got := r.setting("off", "remote.storage.enable"); got != "false" {
 		t.Errorf("remote.storage.enable is %s again", got)
 	}

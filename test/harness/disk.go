@@ -50,7 +50,11 @@ func (d *Disk) LoseUnsynced() {
 
 	// A killed process releases its files a moment after its locks.
 	redistest.Eventually(d.t, "the disk to be unused", func() bool { return runTool("", "umount", d.root) == nil })
-	d.must(runTool("", "mount", "-o", "loop", d.image, d.root))
+
+	// A mount namespace that another test has created may still hold the stopped file system, and "mount -o loop" would
+	// reuse its device. The new device is detached once it is unmounted.
+	const mountOnNewDevice = `device=$(losetup --find --show "$0") && mount "$device" "$1" && losetup --detach "$device"`
+	d.must(runTool("", "sh", "-c", mountOnNewDevice, d.image, d.root))
 }
 
 // Hang blocks all writes. A process that waits for one cannot be killed, so the hang also ends if the test dies.

@@ -2,7 +2,9 @@ package app
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -27,6 +29,7 @@ const (
 func (p *parts) newCrashDetector() *crash.Detector {
 	d := &crash.Detector{
 		Cluster: p.store.Cluster, Redis: []crash.Redis{crashRedis(p.cfg.Redis, p.redis)},
+		Journal:          p.startJournal(),
 		OneServer:        p.messages == nil && !p.cfg.Redis.Cluster,
 		StoppedWithRedis: p.owner.stoppedWithRedis, Record: p.recordCrash,
 		RejoinGroups: func(ctx context.Context) error {
@@ -40,6 +43,20 @@ func (p *parts) newCrashDetector() *crash.Detector {
 		d.Redis = append(d.Redis, crashRedis(p.cfg.Messages, p.messages))
 	}
 	return d
+}
+
+// startJournal names a file beside the lock file. A restored backup and a copy at another address share that lock file,
+// but lack this Redis's later starts for good reason, so each gets a journal of its own.
+func (p *parts) startJournal() crash.Journal {
+	redis := p.cfg.Redis
+	isUsersOwn := !redis.Child && !redis.Peers.Enabled()
+	if !isUsersOwn || p.owner == nil {
+		return ""
+	}
+
+	installation, _ := p.guards.metadata.Expected()
+	origin := sha256.Sum256([]byte(installation.Generation + " " + redis.Name()))
+	return crash.Journal(fmt.Sprintf("%s.%.8x.starts", p.owner.file.Name(), origin))
 }
 
 func crashRedis(settings config.Redis, client rueidis.Client) crash.Redis {

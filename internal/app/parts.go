@@ -308,6 +308,7 @@ func (p *parts) join(ctx context.Context) error {
 		if sync := p.syncRecords(); sync != nil {
 			_ = sync(ctx)
 		}
+		p.crashes.NoteStart()
 		p.running.Go(func() { p.crashes.Run(ctx) })
 		p.kafka.run(ctx)
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -93,17 +92,7 @@ func (e *env) announceRedis(r config.Redis) {
 	if r.Peers.Enabled() {
 		kind = "cluster"
 	}
-	e.announce(kind, redisName(r))
-}
-
-func redisName(r config.Redis) string {
-	switch {
-	case r.Peers.Enabled():
-		return r.Peers.List
-	case r.Sentinel.Master != "":
-		return r.Sentinel.Master + " of the Sentinels " + r.Sentinel.Nodes
-	}
-	return cmp.Or(redact.URI(r.URI), r.Address())
+	e.announce(kind, r.Name())
 }
 
 func (e *env) announce(kind, address string) {

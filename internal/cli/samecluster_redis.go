@@ -53,7 +53,7 @@ func (f *redisFlags) checkRedis(e *env, c *config.Config, named *connectionFlags
 		return nil
 	}
 
-	redis := "the Redis at " + redisName(c.Redis)
+	redis := "the Redis at " + c.Redis.Name()
 	address, wanted, err := named.namedCluster(ctx)
 	if err == nil && wanted.Cluster == "" { // another product's registry
 		return nil

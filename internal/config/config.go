@@ -4,10 +4,13 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"strconv"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
 // Bytes is a size in bytes. In text KB, MB and GB are powers of 1024.
@@ -156,6 +159,17 @@ type Redis struct {
 
 // Address returns Host and Port as host:port. It ignores URI.
 func (r Redis) Address() string { return net.JoinHostPort(r.Host, strconv.Itoa(r.Port)) }
+
+// Name says where the settings lead, without a password.
+func (r Redis) Name() string {
+	switch {
+	case r.Peers.Enabled():
+		return r.Peers.List
+	case r.Sentinel.Master != "":
+		return r.Sentinel.Master + " of the Sentinels " + r.Sentinel.Nodes
+	}
+	return cmp.Or(redact.URI(r.URI), r.Address())
+}
 
 // Storage holds the settings of the storage tiers.
 type Storage struct {

@@ -176,8 +176,9 @@ func (c *Cluster) deregister(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.conn.timeout)
 	defer cancel()
 
+	keys := []string{c.conn.keys.nodes(), c.conn.keys.departures()}
 	args := []string{c.field(), c.self.BootID.String()}
-	err := c.conn.scripts.nodeLeave.Exec(ctx, c.conn.redis, []string{c.conn.keys.nodes()}, args).Error()
+	err := c.conn.scripts.nodeLeave.Exec(ctx, c.conn.redis, keys, args).Error()
 	if err != nil {
 		return fmt.Errorf("leave the cluster: %w: %w", ErrUnavailable, err)
 	}

@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // keyspace is a namespace. Its methods return the names of the Redis keys in it.
@@ -18,6 +20,11 @@ func (k keyspace) boots() string    { return string(k) + ":broker:boots" }
 func (k keyspace) configs() string  { return string(k) + ":configs" }
 func (k keyspace) backups() string  { return string(k) + ":backups" }
 func (k keyspace) losses() string   { return string(k) + ":storage:losses" }
+
+// departures holds the boot id of the last process that has deregistered under each broker id.
+func (k keyspace) departures() string {
+	return redisconn.KeyBeside(k.nodes(), string(k)+":broker:departures")
+}
 
 // lossEpoch holds the latest election epoch for which a LossyElection was recorded.
 func (k keyspace) lossEpoch() string { return k.losses() + ":epoch" }

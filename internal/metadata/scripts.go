@@ -69,8 +69,8 @@ var lossAddLua string
 //go:embed scripts/loss_election.lua
 var lossElectionLua string
 
-// scripts holds the Lua scripts. They run by SHA, and are sent in full if Redis does not know them. Each uses a single
-// key, so it works in a Redis Cluster.
+// scripts holds the Lua scripts. They run by SHA, and are sent in full if Redis does not know them. The keys of each
+// share a slot, so it works in a Redis Cluster.
 type scripts struct {
 	layout, configAlter, lossAdd, lossElection                          *rueidis.Lua
 	topicPrepare, topicCreate, topicAlter, topicRestore, topicRemove    *rueidis.Lua

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // UncleanStop is the registration of a broker that has ended without leaving the cluster, as far as Redis knows. Redis
@@ -18,6 +20,22 @@ type UncleanStop struct {
 // replaces that registration.
 func (c *Cluster) Predecessor() (_ UncleanStop, found bool) {
 	return c.predecessor, c.predecessor.RedisRun != "" && !c.opt.NoBroker
+}
+
+// LastKnownBoot returns the boot id of the latest earlier process with this broker's id that Redis remembers as having
+// registered, or uuid.Nil.
+func (c *Cluster) LastKnownBoot(ctx context.Context) (uuid.UUID, error) {
+	if c.predecessor.BootID != uuid.Nil { // It registered after any that has left.
+		return c.predecessor.BootID, nil
+	}
+
+	reply, err := c.conn.do(ctx, c.conn.redis.B().Hget().Key(c.conn.keys.departures()).Field(c.field()).Build())
+	if err != nil {
+		return uuid.Nil, fmt.Errorf("read the last stop of broker %d: %w", c.self.ID, err)
+	}
+	departed, _ := reply.ToString()
+	boot, _ := uuid.Parse(departed) // The field is missing until a process has left.
+	return boot, nil
 }
 
 // UncleanStops returns the other brokers that are dead, until MarkChecked is called for them.

@@ -159,6 +159,36 @@ func TestAPowerFailureIsReportedAndAGroupSkipsNothing(t *testing.T) {
 	awaitPage(t, r.Broker, "/", "Acknowledged writes may be lost", true)
 }
 
+// That happens in a broker's first seconds, and for minutes on a Redis that has only snapshots.
+func TestALossIsReportedIfRedisHasLostTheRegistrationToo(t *testing.T) {
+	t.Parallel()
+	r := startCrashRig(t)
+	r.Stop()
+	stopped := time.Now().UnixMilli()
+	onDisk := r.Redis.ReadAOF()
+
+	r.Restart()
+	lostFrom := time.Now().UnixMilli()
+	r.produce("lost", 1)
+	r.Stop()
+	r.Restart()
+	r.Kill9()
+	r.Redis.RestartWithAOF(onDisk)
+	r.Restart()
+
+	losses := r.losses()
+	if len(losses) != 1 || losses[0].SinceMs < stopped || losses[0].SinceMs > lostFrom {
+		t.Fatalf("the losses are %+v, want one that begins between %d and %d", losses, stopped, lostFrom)
+	}
+
+	r.must(nil, metadata.AcknowledgeLosses(t.Context(), r.Redis.Client(), "korvet", losses))
+	r.Stop()
+	r.Restart()
+	if again := r.losses(); len(again) > 0 {
+		t.Errorf("an acknowledged loss has returned: %+v", again)
+	}
+}
+
 func TestStopsThatLoseNothingAreNotReported(t *testing.T) {
 	t.Parallel()
 	r := startCrashRig(t)

@@ -3,6 +3,7 @@
 //
 // Each heartbeat names the run of Redis that it was sent to, and a broker that stops cleanly removes its registration.
 // A registration that is left from another run is therefore the trace of a crash, and its time is when the loss begins.
+// If Redis has lost the registration too, the Journal on the broker's machine shows that.
 package crash
 
 import (
@@ -10,6 +11,8 @@ import (
 	"log/slog"
 	"strings"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/util/wait"
@@ -20,7 +23,9 @@ const checkInterval = time.Second
 
 // Cluster is the part of metadata.Cluster that knows of dead brokers.
 type Cluster interface {
+	Self() metadata.Node
 	Predecessor() (_ metadata.UncleanStop, found bool)
+	LastKnownBoot(context.Context) (uuid.UUID, error)
 	UncleanStops() []metadata.UncleanStop
 	MarkChecked(context.Context, metadata.UncleanStop) error
 }
@@ -29,6 +34,8 @@ type Cluster interface {
 type Detector struct {
 	Cluster Cluster
 	Redis   []Redis
+	// Journal is empty if Redis cannot lose a registration, or if the broker has no place for the file.
+	Journal Journal
 	// OneServer says that heartbeats and records are on the same primary, which loses them in order.
 	OneServer bool
 	// StoppedWithRedis reports whether the predecessor was shut down in order, but found Redis gone already.
@@ -55,18 +62,61 @@ func (d *Detector) RedisRun() string {
 // CheckPredecessor checks how the previous process with this broker's id has ended. It must be called before the broker
 // registers and serves groups. After an error, Run keeps trying.
 func (d *Detector) CheckPredecessor(ctx context.Context) error {
-	stop, unclean := d.Cluster.Predecessor()
-	if d.predecessorChecked || !unclean || d.StoppedWithRedis(stop.Node) {
-		d.predecessorChecked = true
+	if d.predecessorChecked {
 		return nil
 	}
 
-	lost, err := d.check(ctx, stop)
+	lost, err := d.checkRegistration(ctx)
+	if err == nil && !lost { // A registration's loss begins earlier, and so covers the journal's.
+		lost, err = d.checkJournal(ctx)
+	}
 	if err == nil && lost {
 		err = d.RejoinGroups(ctx)
 	}
-	d.predecessorChecked = err == nil
-	return err
+	if err != nil {
+		return err
+	}
+
+	d.predecessorChecked = true
+	return nil
+}
+
+func (d *Detector) checkRegistration(ctx context.Context) (lost bool, _ error) {
+	stop, unclean := d.Cluster.Predecessor()
+	if !unclean || d.StoppedWithRedis(stop.Node) {
+		return false, nil
+	}
+	return d.check(ctx, stop)
+}
+
+// checkJournal records a loss if Redis has forgotten a process that has run on this machine.
+func (d *Detector) checkJournal(ctx context.Context) (lost bool, _ error) {
+	if d.Journal == "" {
+		return false, nil
+	}
+	known, err := d.Cluster.LastKnownBoot(ctx)
+	if err != nil {
+		return false, err
+	}
+
+	self := d.Cluster.Self()
+	boot, found := d.Journal.FirstAfter(known)
+	if !found || boot == self.BootID { // A check that is repeated after NoteStart finds this process.
+		return false, nil
+	}
+
+	forgotten := metadata.Node{ID: self.ID, BootID: boot}
+	return true, d.Record(ctx, lossOf(forgotten, startMs(forgotten)))
+}
+
+// NoteStart adds this process to the journal. It must be called after the broker has registered, and before it serves.
+func (d *Detector) NoteStart() {
+	if d.Journal == "" {
+		return
+	}
+	if err := d.Journal.Add(d.Cluster.Self().BootID); err != nil {
+		d.Log.Warn("cannot note this start on disk, so a power failure soon after it may not be reported", "error", err)
+	}
 }
 
 // Run checks each broker that dies, until ctx ends.
@@ -103,15 +153,21 @@ func (d *Detector) check(ctx context.Context, stop metadata.UncleanStop) (bool, 
 		return false, err
 	}
 
-	loss := metadata.Loss{
-		ID: LossID(stop.Node), Kind: metadata.Crash, TimeMs: time.Now().UnixMilli(),
-		SinceMs: stop.SeenMs, Brokers: []int32{stop.ID},
-	}
+	sinceMs := stop.SeenMs
 	if !d.OneServer { // Another server may have failed at any time since the broker started.
-		loss.SinceMs = time.Unix(stop.BootID.Time().UnixTime()).UnixMilli()
+		sinceMs = startMs(stop.Node)
 	}
-	return true, d.Record(ctx, loss)
+	return true, d.Record(ctx, lossOf(stop.Node, sinceMs))
 }
+
+func lossOf(n metadata.Node, sinceMs int64) metadata.Loss {
+	return metadata.Loss{
+		ID: LossID(n), Kind: metadata.Crash, TimeMs: time.Now().UnixMilli(), SinceMs: sinceMs, Brokers: []int32{n.ID},
+	}
+}
+
+// startMs returns when a process started, by Redis's clock.
+func startMs(n metadata.Node) int64 { return time.Unix(n.BootID.Time().UnixTime()).UnixMilli() }
 
 func (d *Detector) mayHaveLost(ctx context.Context, stop metadata.UncleanStop) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout)

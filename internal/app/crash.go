@@ -22,20 +22,22 @@ import (
 const (
 	// jointStopWindow is how long before a broker's stop its Redis may have gone for both to count as one shutdown.
 	jointStopWindow = 10 * time.Second
-	// stopPingLimit is how long a stopping broker waits for the servers with its records to respond.
-	stopPingLimit = 2 * time.Second
+	// stopMarkLimit is how long a stopping broker waits for the servers with its records to respond.
+	stopMarkLimit = 2 * time.Second
 )
 
 func (p *parts) newCrashDetector() *crash.Detector {
 	d := &crash.Detector{
 		Cluster: p.store.Cluster, Redis: []crash.Redis{crashRedis(p.cfg.Redis, p.redis)},
 		Journal:          p.startJournal(),
-		OneServer:        p.messages == nil && !p.cfg.Redis.Cluster,
 		StoppedWithRedis: p.owner.stoppedWithRedis, Record: p.recordCrash,
 		RejoinGroups: func(ctx context.Context) error {
 			return groupcoord.RequireRejoin(ctx, p.redis, p.cfg.Namespace, p.cfg.Redis.Timeout)
 		},
 		Timeout: p.cfg.Redis.Timeout, Log: p.log,
+	}
+	if p.messages != nil || p.cfg.Redis.Cluster {
+		d.StopMarks = crash.NewStopMarks(p.recordsClient(), p.cfg.Namespace, p.cfg.Messages.Cluster)
 	}
 	if p.cfg.Redis.Peers.Enabled() && p.member == nil { // The members report their cluster's losses.
 		d.Redis = nil
@@ -48,14 +50,14 @@ func (p *parts) newCrashDetector() *crash.Detector {
 // startJournal names a file beside the lock file. A restored backup and a copy at another address share that lock file,
 // but lack this Redis's later starts for good reason, so each gets a journal of its own.
 func (p *parts) startJournal() crash.Journal {
-	redis := p.cfg.Redis
-	isUsersOwn := !redis.Child && !redis.Peers.Enabled()
-	if !isUsersOwn || p.owner == nil {
+	korvetRunsRedis := p.cfg.Redis.Child || p.cfg.Redis.Peers.Enabled()
+	needed := !korvetRunsRedis || p.messages != nil
+	if !needed || p.owner == nil {
 		return ""
 	}
 
 	installation, _ := p.guards.metadata.Expected()
-	origin := sha256.Sum256([]byte(installation.Generation + " " + redis.Name()))
+	origin := sha256.Sum256(fmt.Appendln(nil, installation.Generation, p.cfg.Redis.Name(), p.cfg.Messages.Name()))
 	return crash.Journal(fmt.Sprintf("%s.%.8x.starts", p.owner.file.Name(), origin))
 }
 
@@ -82,8 +84,7 @@ func (p *parts) checkPredecessor(ctx context.Context) {
 
 	err := p.crashes.CheckPredecessor(ctx)
 	if err != nil && ctx.Err() == nil {
-		p.log.Warn("this broker did not stop cleanly, and cannot check yet whether Redis has lost its last writes",
-			"error", err)
+		p.log.Warn("cannot check yet whether Redis has lost what this broker wrote before its start", "error", err)
 	}
 }
 
@@ -104,18 +105,16 @@ func (p *parts) recordCrash(ctx context.Context, loss metadata.Loss) error {
 	return err
 }
 
-// stayIfRecordsAreDown keeps a stopping broker registered while a server with records is down. That server may return
-// without the broker's last writes, and the one with the registration would know nothing of it.
-func (p *parts) stayIfRecordsAreDown(ctx context.Context) {
-	if p.crashes.OneServer {
+// markStop writes a stopping broker's marks, and keeps it registered if a server with records is down. That server may
+// return without the broker's last writes, and the one with the registration would know nothing of it.
+func (p *parts) markStop(ctx context.Context) {
+	if p.crashes.OneServer() {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, stopPingLimit)
+	ctx, cancel := context.WithTimeout(ctx, stopMarkLimit)
 	defer cancel()
-	err := redisconn.EachPrimary(p.recordsClient(), func(primary rueidis.Client) error {
-		return primary.Do(ctx, primary.B().Ping().Build()).Error()
-	})
+	err := p.crashes.StopMarks.Write(ctx, p.store.Cluster.Self())
 	if err != nil {
 		p.store.Cluster.StayRegistered(err)
 	}
@@ -131,7 +130,7 @@ func (p *parts) leave(ctx context.Context, stopBegan time.Time) {
 	p.log.Warn("stopping: other brokers were not notified", "error", err)
 
 	heartbeat, age := p.store.Cluster.LastHeartbeat()
-	stoppedTogether := p.crashes.OneServer && age-time.Since(stopBegan) < jointStopWindow
+	stoppedTogether := p.crashes.OneServer() && age-time.Since(stopBegan) < jointStopWindow
 	if stoppedTogether && !redisconn.AnySilent(p.redis) {
 		p.owner.noteStopWithRedis(heartbeat)
 	}

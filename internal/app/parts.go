@@ -332,7 +332,7 @@ func explainSuperseded(err error) error {
 func (p *parts) drain(ctx context.Context) {
 	began := time.Now()
 	if p.kafka != nil {
-		p.stayIfRecordsAreDown(ctx)
+		p.markStop(ctx)
 		p.kafka.drain(ctx)
 	}
 	if err := p.logs.Close(ctx); err != nil {

@@ -106,7 +106,7 @@ func keyType(ctx context.Context, client rueidis.Client, key string) (string, er
 var transientKeys = []string{
 	":broker:", ":storage:worker", ":storage:activity", ":storage:remote-log:",
 	":storage:table", ":storage:zdict", ":storage:scratch:", ":storage:state:", ":storage:segments:",
-	":storage:losses", ":storage:swept",
+	":storage:losses", ":storage:swept", ":storage:stops",
 }
 
 // findForeignKey returns a key that prevents claiming the namespace, or "". It ignores the keys that creating a user

@@ -16,19 +16,14 @@ type UncleanStop struct {
 	RedisRun string // Options.RedisRun at its last heartbeat
 }
 
-// Predecessor returns the previous process with this broker's id, if its stop was unclean and has not been checked. Join
-// replaces that registration.
+// Predecessor returns the registration that the previous process with this broker's id has left behind, which is zero
+// after a clean stop. found is true if it has not been checked. Join replaces that registration.
 func (c *Cluster) Predecessor() (_ UncleanStop, found bool) {
 	return c.predecessor, c.predecessor.RedisRun != "" && !c.opt.NoBroker
 }
 
-// LastKnownBoot returns the boot id of the latest earlier process with this broker's id that Redis remembers as having
-// registered, or uuid.Nil.
-func (c *Cluster) LastKnownBoot(ctx context.Context) (uuid.UUID, error) {
-	if c.predecessor.BootID != uuid.Nil { // It registered after any that has left.
-		return c.predecessor.BootID, nil
-	}
-
+// LastDeparture returns the boot id of the last process with this broker's id that has deregistered, or uuid.Nil.
+func (c *Cluster) LastDeparture(ctx context.Context) (uuid.UUID, error) {
 	reply, err := c.conn.do(ctx, c.conn.redis.B().Hget().Key(c.conn.keys.departures()).Field(c.field()).Build())
 	if err != nil {
 		return uuid.Nil, fmt.Errorf("read the last stop of broker %d: %w", c.self.ID, err)

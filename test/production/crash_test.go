@@ -261,6 +261,38 @@ func TestAStopWhileTheRedisForRecordsIsDownIsReported(t *testing.T) {
 	}
 }
 
+func TestALossOnAnotherServerAfterACleanStopIsReported(t *testing.T) {
+	withAOF := []string{"--appendonly", "yes", "--appendfsync", "no"}
+	for _, isCluster := range []bool{false, true} {
+		t.Run(fmt.Sprint("cluster=", isCluster), func(t *testing.T) {
+			t.Parallel()
+			var records *redistest.Server
+			if isCluster {
+				records = redistest.StartCluster(t, withAOF...)
+			} else {
+				records = redistest.Start(t, append(redistest.RecommendedUser(), withAOF...)...)
+			}
+			r := startCrashRig(t, "--korvet.storage.local.redis.uri="+records.URI(),
+				fmt.Sprint("--korvet.storage.local.redis.cluster=", isCluster))
+			r.produce("kept", 1)
+			r.Restart()
+			if losses := r.losses(); len(losses) > 0 {
+				t.Fatalf("after a clean restart: %+v", losses)
+			}
+
+			onDisk := records.ReadAOF()
+			r.produce("lost", 1)
+			r.Stop()
+			records.RestartWithAOF(onDisk)
+			r.Restart()
+			redistest.Eventually(t, "the loss", func() bool { return len(r.losses()) > 0 })
+			if losses := r.losses(); len(losses) != 1 || losses[0].Kind != metadata.Crash {
+				t.Errorf("the losses are %+v, want one crash", losses)
+			}
+		})
+	}
+}
+
 func TestABrokerThatWasShutDownWithRedisWithdrawsAnothersReport(t *testing.T) {
 	t.Parallel()
 	r := startCrashRig(t)

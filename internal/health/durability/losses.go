@@ -17,8 +17,8 @@ func Describe(l metadata.Loss) string {
 	}
 
 	if l.Kind == metadata.Crash {
-		return fmt.Sprintf("%s: Redis restarted and brokers %v did not stop cleanly, as in a power failure, so records "+
-			"and commits of that time may be lost, and their offsets reused", when, l.Brokers)
+		return fmt.Sprintf("%s: Redis restarted and shows no clean stop of brokers %v, as in a power failure, so "+
+			"records and commits of that time may be lost, and their offsets reused", when, l.Brokers)
 	}
 	if l.Kind == metadata.LossyElection {
 		return fmt.Sprintf("%s: no member was known to have every acknowledged write in the election of epoch %d, so "+

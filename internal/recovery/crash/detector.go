@@ -9,6 +9,7 @@ package crash
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,19 +26,19 @@ const checkInterval = time.Second
 type Cluster interface {
 	Self() metadata.Node
 	Predecessor() (_ metadata.UncleanStop, found bool)
-	LastKnownBoot(context.Context) (uuid.UUID, error)
+	LastDeparture(context.Context) (uuid.UUID, error)
 	UncleanStops() []metadata.UncleanStop
 	MarkChecked(context.Context, metadata.UncleanStop) error
 }
 
-// Detector checks the unclean stops of a cluster's brokers. Only RedisRun is safe for concurrent use.
+// Detector checks the stops of a cluster's brokers. Only OneServer and RedisRun are safe for concurrent use.
 type Detector struct {
 	Cluster Cluster
 	Redis   []Redis
 	// Journal is empty if Redis cannot lose a registration, or if the broker has no place for the file.
 	Journal Journal
-	// OneServer says that heartbeats and records are on the same primary, which loses them in order.
-	OneServer bool
+	// StopMarks is nil if heartbeats and records are on the same primary.
+	StopMarks *StopMarks
 	// StoppedWithRedis reports whether the predecessor was shut down in order, but found Redis gone already.
 	StoppedWithRedis func(metadata.Node) bool
 	// Record stores a possible loss. It may get the same one again.
@@ -49,6 +50,9 @@ type Detector struct {
 
 	predecessorChecked bool
 }
+
+// OneServer reports whether heartbeats and records are on the same primary, which loses them in order.
+func (d *Detector) OneServer() bool { return d.StopMarks == nil }
 
 // RedisRun implements metadata.Options.RedisRun.
 func (d *Detector) RedisRun() string {
@@ -94,7 +98,7 @@ func (d *Detector) checkJournal(ctx context.Context) (lost bool, _ error) {
 	if d.Journal == "" {
 		return false, nil
 	}
-	known, err := d.Cluster.LastKnownBoot(ctx)
+	known, err := d.lastKnownBoot(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -107,6 +111,24 @@ func (d *Detector) checkJournal(ctx context.Context) (lost bool, _ error) {
 
 	forgotten := metadata.Node{ID: self.ID, BootID: boot}
 	return true, d.Record(ctx, lossOf(forgotten, startMs(forgotten)))
+}
+
+// lastKnownBoot returns the latest of this broker's earlier processes that needs no check against the journal: one whose
+// registration is left, or one whose stop all servers remember.
+func (d *Detector) lastKnownBoot(ctx context.Context) (uuid.UUID, error) {
+	if stop, _ := d.Cluster.Predecessor(); stop.BootID != uuid.Nil {
+		return stop.BootID, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
+	defer cancel()
+	departed, err := d.Cluster.LastDeparture(ctx)
+	if err != nil || d.OneServer() {
+		return departed, err
+	}
+
+	marked, err := d.StopMarks.lastOnAll(ctx, d.Cluster.Self().ID)
+	return slices.MinFunc([]uuid.UUID{departed, marked}, compareBoots), err
 }
 
 // NoteStart adds this process to the journal. It must be called after the broker has registered, and before it serves.
@@ -154,7 +176,7 @@ func (d *Detector) check(ctx context.Context, stop metadata.UncleanStop) (bool, 
 	}
 
 	sinceMs := stop.SeenMs
-	if !d.OneServer { // Another server may have failed at any time since the broker started.
+	if !d.OneServer() { // Another server may have failed at any time since the broker started.
 		sinceMs = startMs(stop.Node)
 	}
 	return true, d.Record(ctx, lossOf(stop.Node, sinceMs))

@@ -41,7 +41,7 @@ func (j Journal) FirstAfter(known uuid.UUID) (_ uuid.UUID, found bool) {
 	// forgotten and reported can have a higher id than its successors, if Redis came back with a clock that is behind.
 	starts := j.read()
 	first := len(starts)
-	for first > 0 && bytes.Compare(starts[first-1][:], known[:]) > 0 {
+	for first > 0 && compareBoots(starts[first-1], known) > 0 {
 		first--
 	}
 
@@ -50,6 +50,9 @@ func (j Journal) FirstAfter(known uuid.UUID) (_ uuid.UUID, found bool) {
 	}
 	return starts[first], true
 }
+
+// compareBoots orders the boot ids of one broker by their starts.
+func compareBoots(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) }
 
 // read skips damaged lines, and takes a missing file for an empty one.
 func (j Journal) read() (starts []uuid.UUID) {

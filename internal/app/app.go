@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/util/wait"
@@ -281,7 +282,10 @@ func (b *Broker) connectWithRetry(ctx context.Context) (*parts, error) {
 			return p, nil
 		}
 		p.closePartial()
-		awaitsRecovery := b.member != nil && errors.Is(err, errLost) // that needs the members' Redis servers
+
+		// A recovery needs the members' Redis servers, so members also keep running while one is under way.
+		needsRecovery := errors.Is(err, errLost) || errors.Is(err, metadata.ErrRecovering)
+		awaitsRecovery := b.member != nil && needsRecovery
 		if ctx.Err() != nil || !(isTransient(err) || awaitsRecovery) {
 			return nil, err
 		}

@@ -273,3 +273,20 @@ func TestCommandsWorkOnAnyMachine(t *testing.T) {
 		t.Errorf("after the recovery the topic has %q", got)
 	}
 }
+
+// A recovery writes to the members' Redis servers, so a member that exited would interrupt it.
+func TestAMemberWaitsForARecoveryThatIsUnderWay(t *testing.T) {
+	slow(t)
+	p := harness.StartPeers(t, 3)
+	follower := p.Machines[(p.AwaitHealthy().Primary+1)%3]
+	follower.Stop()
+
+	_, err := onPrimary(t, p, "HSET", "korvet:meta", "recovering", "1")
+	must(t, err)
+	follower.Launch()
+	awaitRefusal(t, follower, "a recovery of this Redis is unfinished")
+
+	_, err = onPrimary(t, p, "HDEL", "korvet:meta", "recovering")
+	must(t, err)
+	p.AwaitHealthy()
+}

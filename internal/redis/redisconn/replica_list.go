@@ -44,9 +44,11 @@ func parseReplica(line string, primaryOffset int64) Replica {
 	}
 
 	// A client that only fetches a snapshot is briefly online too. Counting it would make every write wait for it.
-	onlyFetches := fields["port"] == "0" && fields["offset"] == "0"
+	port := fields["port"]
+	listens := port != "0" && port != unreachablePort
+	onlyFetches := !listens && fields["offset"] == "0"
 	r := Replica{Online: fields["state"] == "online" && !onlyFetches}
-	if port := fields["port"]; port != "" && port != "0" {
+	if port != "" && listens {
 		r.Address = net.JoinHostPort(fields["ip"], port)
 	}
 	r.LagSeconds, _ = strconv.Atoi(fields["lag"])

@@ -19,6 +19,9 @@ const (
 	snapshotBuffer  = 256 << 10
 	// endMarkBytes is the length of the random text that ends a snapshot of unknown length.
 	endMarkBytes = 40
+	// unreachablePort is announced in place of a replica's port. Sentinel remembers every replica that it finds in the
+	// primary's list, even one that only fetches a snapshot, unless its port is not valid.
+	unreachablePort = "-1"
 )
 
 // FetchSnapshot asks a server for its data as a replica would, but without the later writes. It returns once the
@@ -45,6 +48,9 @@ func (s *Server) requestSnapshot(ctx context.Context) (io.Reader, error) {
 	if _, err := s.Do(ctx, "REPLCONF", "capa", "eof", "rdb-only", "1"); err != nil {
 		return nil, err
 	}
+
+	// A server that refuses the port can still send a snapshot, and the next request reports a broken connection.
+	_, _ = s.Do(ctx, "REPLCONF", "listening-port", unreachablePort)
 
 	// A server lets a request join a snapshot that it is writing for a replica, although that one is older.
 	_, err := s.AwaitInfo(ctx, func(info string) bool { return InfoNumber(info, "rdb_bgsave_in_progress") == 0 })

@@ -1,12 +1,16 @@
 package redisconn
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func FuzzASnapshotIsReadWholeOrFails(f *testing.F) {
@@ -44,9 +48,37 @@ func FuzzASnapshotIsReadWholeOrFails(f *testing.F) {
 }
 
 func TestAClientThatFetchesASnapshotIsNoReplica(t *testing.T) {
-	const info = "connected_slaves:2\nslave0:ip=10.0.0.2,port=0,state=online,offset=0,lag=0\n" +
-		"slave1:ip=10.0.0.3,port=0,state=online,offset=14,lag=0\n"
+	const info = "connected_slaves:3\nslave0:ip=10.0.0.2,port=0,state=online,offset=0,lag=0\n" +
+		"slave1:ip=10.0.0.3,port=0,state=online,offset=14,lag=0\nslave2:ip=10.0.0.4,port=-1,state=online,offset=0,lag=0\n"
 	if online, responding := countReplicas(ListReplicas(info)); online != 1 || responding != 1 {
 		t.Errorf("%d are online and %d respond, want 1", online, responding)
+	}
+}
+
+func TestSentinelDoesNotRememberAClientThatFetchesASnapshot(t *testing.T) {
+	deployment := redistest.StartSentinel(t, redistest.Spec{Replicas: 1})
+	primary := deployment.Primary("")
+	primary.Do("CONFIG", "SET", "repl-diskless-sync", "yes")
+	primary.Do("CONFIG", "SET", "repl-diskless-sync-delay", "600") // The client stays in the primary's list.
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go func() {
+		_, _ = FetchSnapshot(ctx, Options{Network: "tcp", Address: primary.Addr(), DialTimeout: time.Minute})
+	}()
+	redistest.Eventually(t, "the request for a snapshot", func() bool { return primary.Info("connected_slaves") == "2" })
+
+	// After a reset, Sentinel learns all replicas from one reply of the primary.
+	sentinel := deployment.Sentinels[0]
+	sentinel.Do("SENTINEL", "RESET", redistest.MasterName)
+	var known int
+	redistest.Eventually(t, "Sentinel to read the list", func() bool {
+		reply := sentinel.Do("SENTINEL", "REPLICAS", redistest.MasterName)
+		replicas, _ := reply.ToArray()
+		known = len(replicas)
+		return known > 0
+	})
+	if known != 1 {
+		t.Errorf("Sentinel knows %d replicas, want 1", known)
 	}
 }

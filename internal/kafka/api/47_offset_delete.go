@@ -53,9 +53,8 @@ func (h *offsetHandler) deleteOffsets(
 	if err := checkGroupID(name); err != nil {
 		return err
 	}
-	if len(partitions) == 0 {
-		return nil
-	}
+
+	// The coordinator is asked even without partitions, because an error of the group precedes those of its topics.
 	results, err := h.offsets.DeleteOffsets(c.ctx, name, partitions)
 	if err != nil {
 		return err

@@ -302,3 +302,16 @@ func TestOffsetDelete(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestOffsetDeleteReportsAnUnknownGroupBeforeAnUnknownTopic(t *testing.T) {
+	b := newBroker(t, nil)
+	b.groups.err = group.ErrNotFound
+	req := kmsg.NewPtrOffsetDeleteRequest()
+	req.Group = "g"
+	req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: "none", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}}}
+
+	got := do[*kmsg.OffsetDeleteResponse](b, req, 0)
+	if codeName(got.ErrorCode) != "GROUP_ID_NOT_FOUND" || len(got.Topics) != 0 {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
@@ -217,6 +218,35 @@ func TestIdleProducerExpiresAndMayContinueWithAnySequence(t *testing.T) {
 	f.close()
 	f = newFixture(t, s, "1/a", nil)
 	f.play(t, ref, 7, step{seq: 9, want: 3}, step{seq: 10, want: 4})
+}
+
+func TestIdleProducersExpireWithoutAnAppend(t *testing.T) {
+	for _, disconnect := range []bool{false, true} {
+		t.Run(fmt.Sprint("disconnected ", disconnect), func(t *testing.T) {
+			t.Parallel()
+			s := redistest.Start(t)
+			f := newFixture(t, s, "1/a", nil)
+			ref := newRef("t")
+			f.play(t, ref, 7, step{seq: 0, want: 0})
+			stored := func() bool {
+				const script = `return redis.call('HEXISTS', redis.call('KEYS', 'korvet:storage:state:*')[1], 'p:7')`
+				return s.Text("EVAL", script, "0") != "0"
+			}
+			if !stored() {
+				t.Fatal("the producer is not in Redis")
+			}
+			if disconnect {
+				s.Do("CLIENT", "KILL", "TYPE", "normal")
+			}
+
+			f.SetProducerExpiry(time.Millisecond)
+			redistest.Eventually(t, "the producer to leave Redis", func() bool { return !stored() })
+			if known, err := f.Producers(t.Context(), ref); len(known) != 0 || err != nil {
+				t.Errorf("the partition has the producers %v, %v", known, err)
+			}
+			f.play(t, ref, 7, step{seq: 9, want: 1})
+		})
+	}
 }
 
 func TestLeastRecentlyUsedProducersBeyondTheLimitExpire(t *testing.T) {

@@ -138,6 +138,7 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	m.env.setDefaults()
 	if d.Clock == nil {
 		go m.sweep()
+		go m.sweepProducers()
 	} else {
 		close(m.done)
 	}

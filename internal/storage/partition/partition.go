@@ -74,6 +74,12 @@ func (p *Partition) advance(now time.Duration, fx *effects) {
 		return
 	}
 
+	// If a producer returned now, the deletion could overtake its append and remove the new state. The next leader would
+	// then store a retry of that batch again.
+	if p.producers.removing {
+		return
+	}
+
 	if err := p.env.placement(p.ref); err != nil {
 		if !p.repair.pending() || !errors.Is(err, ErrNotLeader) {
 			p.repair = repair{}

@@ -21,6 +21,7 @@ type producerState struct {
 	rewound   bool // records were lost although the server seemed the same, as behind a proxy
 	max       int
 	expiredMs int64 // when idle producers were last expired
+	removing  bool  // the deletion of expired producers' fields is yet to be sent
 
 	open          openTxns
 	transactional bool // the state hash has fields about transactions
@@ -80,7 +81,7 @@ func (ps *producerState) expireIfDue(nowMs, maxIdleMs int64) []string {
 func (ps *producerState) expire(beforeMs int64) []string {
 	var fields []string
 	for id, p := range ps.known {
-		if p.usedMs < beforeMs && !p.txn.open {
+		if p.idleSince(beforeMs) {
 			fields = ps.remove(id, fields)
 		}
 	}
@@ -101,6 +102,18 @@ func (ps *producerState) expire(beforeMs int64) []string {
 	}
 	return fields
 }
+
+// hasIdle reports whether a producer was last used before beforeMs and may expire.
+func (ps *producerState) hasIdle(beforeMs int64) bool {
+	for _, p := range ps.known {
+		if p.idleSince(beforeMs) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *producer) idleSince(ms int64) bool { return p.usedMs < ms && !p.txn.open }
 
 // remove deletes a producer and appends the names of its state fields.
 func (ps *producerState) remove(id int64, fields []string) []string {

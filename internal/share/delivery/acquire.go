@@ -1,6 +1,9 @@
 package delivery
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // maxOvershoot bounds how far a fetch may exceed its limits in order to finish a batch.
 const maxOvershoot = 10_000
@@ -59,6 +62,8 @@ type acquisition struct {
 	fresh int64 // the first offset that was never fetched
 	room  int64 // how many more of those the lock limit allows
 	taken []Acquired
+	// isolated is the cohort of the suspect record with which the acquisition began, or zero.
+	isolated cohort
 }
 
 // Acquire locks available records of an extent for a member. The offsets without a record that it passes become done.
@@ -69,7 +74,11 @@ func (w *Window) Acquire(now time.Time, r Rules, d Demand, e Extent) (taken []Ac
 		return nil, false
 	}
 	w.extend(e.To)
-	defer w.normalize()
+	defer func() {
+		w.formCohort(d, a.taken)
+		w.normalize()
+	}()
+
 	runs := e.Runs
 	for at := max(e.From, w.start); at < e.To; {
 		s := w.spans[w.find(at)]
@@ -85,7 +94,7 @@ func (w *Window) Acquire(now time.Time, r Rules, d Demand, e Extent) (taken []Ac
 		case runs[0].First > at:
 			last = min(last, runs[0].First-1)
 		default:
-			n := a.take(at, min(last, runs[0].Last)-at+1, s.count, runs[0].Whole)
+			n := a.take(at, min(last, runs[0].Last)-at+1, &s, runs[0].Whole)
 			if n == 0 {
 				return a.taken, false
 			}
@@ -97,24 +106,56 @@ func (w *Window) Acquire(now time.Time, r Rules, d Demand, e Extent) (taken []Ac
 		w.update(at, last, func(s *span) { s.status = next })
 		at = last + 1
 	}
-	return a.taken, a.MaxRecords > 0
+	return a.taken, a.MaxRecords > 0 && a.isolated.size == 0
 }
 
-// take acquires up to n records from first on, which were delivered count times before, and returns how many.
-func (a *acquisition) take(first, n int64, count int16, whole bool) int64 {
+// formCohort groups the records that a member has just received for the first time.
+func (w *Window) formCohort(d Demand, taken []Acquired) {
+	taken = slices.DeleteFunc(slices.Clone(taken), func(a Acquired) bool { return a.Count > 1 })
+	if len(taken) == 0 {
+		return
+	}
+	isNew := func(s *span) bool { return s.state == acquired && s.owner == d.Member && s.count == 1 }
+
+	// A fetch may need several reads of the log.
+	first := taken[0].First
+	if d.Continued && first > w.start {
+		if previous := &w.spans[w.find(first-1)]; isNew(previous) {
+			first = max(previous.cohort.first, w.start)
+		}
+	}
+
+	last := taken[len(taken)-1].Last
+	w.update(first, last, func(s *span) {
+		if isNew(s) {
+			s.cohort = cohort{first, last - first + 1}
+		}
+	})
+}
+
+// take acquires up to n records of a span from first on, and returns how many.
+func (a *acquisition) take(first, n int64, s *span, whole bool) int64 {
+	count := s.count
 	limit := a.MaxRecords
 	if first >= a.fresh {
 		limit = min(limit, a.room)
 	}
+
 	switch {
 	case limit <= 0:
 		return 0
+	case a.isolated.size > 0:
+		if s.cohort != a.isolated || a.isLastDelivery(count) {
+			return 0
+		}
+		n = min(n, limit)
 	case a.suspect(count):
 		if a.Continued || len(a.taken) > 0 {
 			return 0
 		}
-		n = a.isolate(min(n, limit), count)
-		a.MaxRecords = 0
+		a.isolated = s.cohort
+		a.MaxRecords = min(limit, a.suspectsPerFetch(s))
+		n = min(n, a.MaxRecords)
 	case whole && !a.Strict:
 		n = min(n, limit+maxOvershoot)
 	default:
@@ -138,12 +179,15 @@ func (a *acquisition) suspectCount() int16 { return max(2, (a.rules.DeliveryLimi
 
 func (a *acquisition) suspect(count int16) bool { return count >= a.suspectCount() }
 
-// isolate returns how many of n suspect records are delivered together. The last delivery is of a single record.
-func (a *acquisition) isolate(n int64, count int16) int64 {
-	if count+1 >= a.rules.DeliveryLimit {
+func (a *acquisition) isLastDelivery(count int16) bool { return count+1 >= a.rules.DeliveryLimit }
+
+// suspectsPerFetch returns the size of a fetch that begins with a suspect span: half of its cohort, and half as many
+// with each further delivery. The last delivery is of a single record.
+func (a *acquisition) suspectsPerFetch(s *span) int64 {
+	if a.isLastDelivery(s.count) {
 		return 1
 	}
-	return max(1, n>>(count-a.suspectCount()+1))
+	return max(1, s.cohort.size>>(s.count-a.suspectCount()+1))
 }
 
 // Undo takes back an acquisition that was never sent to the member, so that it does not count as a delivery.

@@ -42,6 +42,7 @@ func (w *Window) Encode(leaderEpoch int32) string {
 		if s.state == acquired {
 			s.status = status{state: available, count: s.count - 1}
 		}
+		s.cohort = cohort{}
 		unlocked.spans[i] = s
 	}
 	unlocked.normalize()
@@ -75,6 +76,13 @@ func Decode(text string) (Stored, error) {
 		w.spans = append(w.spans, s)
 	}
 	w.normalize()
+
+	// As in Kafka, each stored range becomes a cohort.
+	for i := range w.spans {
+		if s := &w.spans[i]; s.count > 0 {
+			s.cohort = cohort{s.first, s.length()}
+		}
+	}
 	return Stored{w, int32(epoch), int64(locked)}, nil
 }
 
@@ -85,6 +93,6 @@ func decodeSpan(word string, first int64) (span, bool) {
 	}
 	length, err1 := strconv.ParseUint(word[:at], 10, 62)
 	count, err2 := strconv.ParseUint(word[at+1:], 10, 14)
-	s := span{first, first + int64(length) - 1, status{state: state(word[at]), count: int16(count)}}
+	s := span{first: first, last: first + int64(length) - 1, status: status{state: state(word[at]), count: int16(count)}}
 	return s, err1 == nil && err2 == nil && length > 0 && ValidStart(s.last+1) && (s.state != done || count == 0)
 }

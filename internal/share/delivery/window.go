@@ -49,7 +49,12 @@ type status struct {
 type span struct {
 	first, last int64
 	status
+	cohort cohort // zero for records that were never delivered, or are done
 }
+
+// cohort is the range of offsets that one fetch delivered for the first time, which Kafka calls an in-flight batch.
+// Its size decides how many suspect records are delivered together. It is not stored.
+type cohort struct{ first, size int64 }
 
 func (s *span) length() int64 { return s.last - s.first + 1 }
 
@@ -144,7 +149,7 @@ func (w *Window) Truncate(end int64) {
 // extend adds the offsets below end as available.
 func (w *Window) extend(end int64) {
 	if from := w.end(); from < end {
-		w.spans = append(w.spans, span{from, end - 1, status{state: available}})
+		w.spans = append(w.spans, span{first: from, last: end - 1, status: status{state: available}})
 	}
 }
 
@@ -179,10 +184,14 @@ func (w *Window) update(first, last int64, change func(*span)) {
 func (w *Window) normalize() {
 	merged := w.spans[:0]
 	for _, s := range w.spans {
+		if s.count == 0 {
+			s.cohort = cohort{}
+		}
+
 		switch n := len(merged); {
 		case n == 0 && s.state == done:
 			w.start = s.last + 1
-		case n > 0 && merged[n-1].status == s.status:
+		case n > 0 && merged[n-1].status == s.status && merged[n-1].cohort == s.cohort:
 			merged[n-1].last = s.last
 		default:
 			merged = append(merged, s)

@@ -98,7 +98,8 @@ func remoteSettings() []setting {
 		{name: group + "s3.request-timeout", def: "30s",
 			field: func(c *Config) any { return &of(c).S3.Timeout }, check: between(100, 3_600_000),
 			doc: "Timeout of one request, including its body, before it is retried. " +
-				"Uploads are sent in parts of 8 MiB. It also applies to small Google Cloud and Azure requests."},
+				"Uploads are sent in parts of 8 MiB, and their completion may take an hour while the server keeps responding. " +
+				"It also applies to small Google Cloud and Azure requests."},
 		{name: group + "s3.max-attempts", def: "5",
 			field: func(c *Config) any { return &of(c).S3.Attempts }, check: between(1, 100),
 			doc: "Maximum attempts after 429, 5xx, a broken connection or a truncated body. " +

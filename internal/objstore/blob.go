@@ -175,7 +175,7 @@ func (b *blobStore) List(ctx context.Context, folder string, each func(Object) e
 		if isDirectory(o) {
 			return nil
 		}
-		return each(Object{Location: b.root + o.Key, Size: o.Size, Modified: o.ModTime})
+		return each(Object{Location: b.root + o.Key, Size: o.Size, Modified: o.ModTime, class: accessTier(o)})
 	})
 }
 
@@ -251,6 +251,10 @@ func wrapBlob(verb, location string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if isBlobArchived(err) {
+		return fmt.Errorf("%s %s: %w: %w", verb, location, ErrArchived, err)
+	}
+
 	kinds := map[gcerrors.ErrorCode]error{
 		gcerrors.NotFound: ErrNotFound, gcerrors.FailedPrecondition: ErrExists, gcerrors.AlreadyExists: ErrExists,
 		gcerrors.PermissionDenied: ErrDenied, gcerrors.ResourceExhausted: ErrFull,

@@ -90,3 +90,14 @@ func isDirectory(o *blob.ListObject) bool {
 }
 
 func isDirectoryNotEmpty(err error) bool { return bloberror.HasCode(err, "DirectoryIsNotEmpty") }
+
+// accessTier returns the tier of an object in Azure, or "". All of Google's classes can be read at once.
+func accessTier(o *blob.ListObject) string {
+	var item container.BlobItem
+	if !o.As(&item) || item.Properties == nil || item.Properties.AccessTier == nil {
+		return ""
+	}
+	return string(*item.Properties.AccessTier)
+}
+
+func isBlobArchived(err error) bool { return bloberror.HasCode(err, bloberror.BlobArchived) }

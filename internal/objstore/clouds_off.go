@@ -10,3 +10,7 @@ func cloudStatus(error) int             { return 0 }
 func retryAllRequests(*blob.Bucket)     {}
 func isDirectory(*blob.ListObject) bool { return false }
 func isDirectoryNotEmpty(error) bool    { return false }
+
+func accessTier(*blob.ListObject) string { return "" }
+
+func isBlobArchived(error) bool { return false }

@@ -22,6 +22,8 @@ import (
 // bucket serves s3:// locations, each of which names its bucket.
 type bucket struct {
 	client     *s3.Client
+	slowClient s3.HTTPClient // for the completion of uploads
+	timeout    time.Duration
 	attempts   int
 	encryption types.ServerSideEncryption
 	kmsKey     *string
@@ -48,9 +50,9 @@ func (s S3) EffectiveRegion(ctx context.Context) string {
 }
 
 func openS3(ctx context.Context, location string, s S3) (Store, error) {
-	timeout := cmp.Or(s.Timeout, DefaultTimeout)
+	s.Timeout = cmp.Or(s.Timeout, DefaultTimeout)
 	s.Attempts = cmp.Or(s.Attempts, DefaultAttempts)
-	httpClient := awshttp.NewBuildableClient().WithTimeout(timeout).WithTransportOptions(func(t *http.Transport) {
+	httpClient := awshttp.NewBuildableClient().WithTimeout(s.Timeout).WithTransportOptions(func(t *http.Transport) {
 		t.MaxIdleConns, t.MaxIdleConnsPerHost = 256, 256
 	})
 	options := []func(*config.LoadOptions) error{
@@ -81,13 +83,14 @@ func openS3(ctx context.Context, location string, s S3) (Store, error) {
 }
 
 func newBucket(c aws.Config, location string, s S3) *bucket {
-	b := &bucket{attempts: s.Attempts, encryption: encryptionTypes[s.Encryption]}
+	b := &bucket{timeout: s.Timeout, attempts: s.Attempts, encryption: encryptionTypes[s.Encryption]}
 	if s.KMSKey != "" {
 		b.kmsKey = &s.KMSKey
 	}
 
 	endpoints := s.Endpoints()
 	b.client = s3.NewFromConfig(c, func(o *s3.Options) {
+		b.slowClient = o.HTTPClient.(*awshttp.BuildableClient).WithTimeout(maxCompletion)
 		o.UsePathStyle = s.PathStyle
 		if len(endpoints) > 0 {
 			o.BaseEndpoint = &endpoints[0]
@@ -156,11 +159,7 @@ func (b *bucket) Read(ctx context.Context, location string) ([]byte, error) {
 }
 
 func (b *bucket) Size(ctx context.Context, location string) (int64, error) {
-	name, key, err := splitLocation(location)
-	if err != nil {
-		return 0, wrapS3("read size of", location, err)
-	}
-	out, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: name, Key: key})
+	out, err := b.head(ctx, location)
 	if err != nil {
 		return 0, wrapS3("read size of", location, err)
 	}
@@ -180,7 +179,9 @@ func (b *bucket) List(ctx context.Context, folder string, each func(Object) erro
 		}
 		for _, o := range page.Contents {
 			location := "s3://" + *name + "/" + aws.ToString(o.Key)
-			err := each(Object{Location: location, Size: aws.ToInt64(o.Size), Modified: aws.ToTime(o.LastModified)})
+			err := each(Object{
+				Location: location, Size: aws.ToInt64(o.Size), Modified: aws.ToTime(o.LastModified), class: string(o.StorageClass),
+			})
 			if err != nil {
 				return err
 			}

@@ -28,6 +28,8 @@ func wrapS3(verb, location string, err error) error {
 		err = fmt.Errorf("%w: %w", ErrNotFound, err)
 	case status == http.StatusPreconditionFailed:
 		err = fmt.Errorf("%w: %w", ErrExists, err)
+	case code == "InvalidObjectState":
+		err = fmt.Errorf("%w: %w", ErrArchived, err)
 	case status == http.StatusForbidden, status == http.StatusUnauthorized:
 		err = fmt.Errorf("%w: %w", ErrDenied, err)
 	case status == http.StatusInsufficientStorage, code == "QuotaExceeded", code == "XMinioStorageFull":

@@ -52,7 +52,7 @@ func (f *failover) install(o *s3.Options) {
 	f.client = o.HTTPClient
 	f.resolver = s3.NewDefaultEndpointResolverV2()
 
-	o.HTTPClient = f
+	o.HTTPClient = f.watching(f.client)
 	o.EndpointResolverV2 = f
 	o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
 		return stack.Finalize.Insert(middleware.FinalizeMiddlewareFunc("Failover", f.tryEach), "Retry", middleware.After)

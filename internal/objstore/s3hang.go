@@ -6,6 +6,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -19,12 +22,16 @@ const (
 
 var errHangs = errors.New("the endpoint does not respond")
 
-// Do implements s3.HTTPClient. It aborts a request, or the reading of its response, if the endpoint hangs.
-func (f *failover) Do(request *http.Request) (*http.Response, error) {
+// watching returns a client that aborts a request, or the reading of its response, if the endpoint hangs.
+func (f *failover) watching(client s3.HTTPClient) s3.HTTPClient {
+	return smithyhttp.ClientDoFunc(func(request *http.Request) (*http.Response, error) { return f.send(client, request) })
+}
+
+func (f *failover) send(client s3.HTTPClient, request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	go f.abortIfHanging(ctx, cancel)
 
-	response, err := f.client.Do(request.WithContext(ctx))
+	response, err := client.Do(request.WithContext(ctx))
 	if err != nil {
 		cancel(nil)
 		return nil, err

@@ -17,11 +17,16 @@ import (
 )
 
 const (
-	partBytes     = 8 << 20 // S3 allows 10,000 parts of at least 5 MiB
-	partsInMemory = 2       // per upload
+	// partBytes is the same for all parts, which some servers require. S3 allows maxParts of at least 5 MiB.
+	partBytes     = 8 << 20
+	maxParts      = 10_000
+	partsInMemory = 2 // per upload
 	// abortTimeout bounds the abort of a failed upload, which outlives the caller's context.
 	abortTimeout = 10 * time.Second
 )
+
+// MaxObjectBytes is the size of the largest object that every kind of store accepts, about 78 GiB.
+const MaxObjectBytes int64 = maxParts * partBytes
 
 var partBuffers = sync.Pool{New: func() any { return new([partBytes]byte) }}
 
@@ -58,7 +63,7 @@ func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) err
 	if err != nil {
 		return fmt.Errorf("start multipart upload: %w", err)
 	}
-	u := &upload{client: b.client, bucket: name, key: key, id: created.UploadId}
+	u := &upload{store: b, bucket: name, key: key, id: created.UploadId}
 	if err := u.finish(ctx, first[:], body); err != nil {
 		return errors.Join(err, u.abort(ctx))
 	}
@@ -88,7 +93,7 @@ var smallBuffers = sync.Pool{New: func() any { return new([smallBytes]byte) }}
 
 // upload is a multipart upload in progress.
 type upload struct {
-	client          *s3.Client
+	store           *bucket
 	bucket, key, id *string
 
 	mu   sync.Mutex
@@ -121,9 +126,9 @@ func (u *upload) finish(ctx context.Context, part []byte, body io.Reader) error 
 		return fmt.Errorf("read the data to upload: %w", err)
 	}
 	slices.SortFunc(u.done, func(a, b types.CompletedPart) int { return int(*a.PartNumber - *b.PartNumber) })
-	_, err := u.client.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
+	_, err := u.store.client.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 		Bucket: u.bucket, Key: u.key, UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.done},
-	})
+	}, u.store.awaitCompletion(len(u.done)))
 	if err != nil {
 		return fmt.Errorf("complete multipart upload: %w", err)
 	}
@@ -131,8 +136,12 @@ func (u *upload) finish(ctx context.Context, part []byte, body io.Reader) error 
 }
 
 func (u *upload) send(ctx context.Context, number int32, part []byte) error {
+	if number > maxParts {
+		return fmt.Errorf("an object can have at most %d GiB", MaxObjectBytes>>30)
+	}
+
 	contentMD5, crc := checksums(*u.bucket, part)
-	out, err := u.client.UploadPart(ctx, &s3.UploadPartInput{
+	out, err := u.store.client.UploadPart(ctx, &s3.UploadPartInput{
 		Bucket: u.bucket, Key: u.key, UploadId: u.id, PartNumber: aws.Int32(number), Body: bytes.NewReader(part),
 		ContentLength: aws.Int64(int64(len(part))), ContentMD5: contentMD5, ChecksumCRC32: crc,
 	})
@@ -150,7 +159,7 @@ func (u *upload) abort(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 	defer cancel()
 	input := &s3.AbortMultipartUploadInput{Bucket: u.bucket, Key: u.key, UploadId: u.id}
-	_, err := u.client.AbortMultipartUpload(ctx, input)
+	_, err := u.store.client.AbortMultipartUpload(ctx, input)
 	var noSuchUpload *types.NoSuchUpload
 	if err != nil && !errors.As(err, &noSuchUpload) {
 		return fmt.Errorf("abort multipart upload: %w", err)

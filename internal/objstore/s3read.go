@@ -129,3 +129,11 @@ func (b *bucket) get(ctx context.Context, location string, byteRange *string) (*
 	}
 	return b.client.GetObject(ctx, &s3.GetObjectInput{Bucket: name, Key: key, Range: byteRange})
 }
+
+func (b *bucket) head(ctx context.Context, location string) (*s3.HeadObjectOutput, error) {
+	name, key, err := splitLocation(location)
+	if err != nil {
+		return nil, err
+	}
+	return b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: name, Key: key})
+}

@@ -52,6 +52,7 @@ type Object struct {
 	Location string
 	Size     int64
 	Modified time.Time
+	class    string // the storage class in S3, or the access tier in Azure; see IsArchived
 }
 
 // The error kinds. Other errors come from the network or the disk.

@@ -20,6 +20,8 @@ import (
 const (
 	// format is the version of the manifest and of the repository's layout.
 	format = 1
+	// piecesFormat replaces it only for a backup that has a file in pieces, which releases up to 0.7.0 cannot read.
+	piecesFormat = 2
 	// maxManifestBytes bounds a manifest's JSON. That is about four million files.
 	maxManifestBytes = 1 << 30
 )
@@ -67,9 +69,19 @@ type File struct {
 	Object   string `json:"object"` // its copy, below the repository's folder of files
 	Size     int64  `json:"size"`
 	Checksum uint32 `json:"crc32c"`
+	// PieceBytes is set if the copy is divided into objects of that size, of which Object is the first.
+	PieceBytes int64 `json:"piece_bytes,omitempty"`
 }
 
 func (m *Manifest) allFiles() []File { return slices.Concat(m.Redis, m.Files) }
+
+// neededFormat returns the oldest format that can describe the backup.
+func (m *Manifest) neededFormat() int {
+	if slices.ContainsFunc(m.Redis, func(f File) bool { return f.PieceBytes != 0 }) {
+		return piecesFormat
+	}
+	return format
+}
 
 // Summary describes a backup to its operator.
 type Summary struct {
@@ -126,7 +138,7 @@ func decodeManifest(encoded []byte) (*Manifest, error) {
 
 	m := &Manifest{}
 	err = json.Unmarshal(text, m)
-	if m.Format > format {
+	if m.Format > piecesFormat {
 		return nil, fmt.Errorf("it needs a later release of korvet, such as %q", m.CreatedBy)
 	}
 	if err == nil {
@@ -140,16 +152,18 @@ func decodeManifest(encoded []byte) (*Manifest, error) {
 
 // validate refuses the names that would lead a restore out of its folders.
 func (m *Manifest) validate() error {
-	if m.Format != format || len(m.Redis) == 0 {
+	if m.Format != m.neededFormat() || len(m.Redis) == 0 {
 		return errors.New("it lists no snapshot of Redis")
 	}
 
 	for i, f := range m.allFiles() {
 		isLocal := fs.ValidPath(f.Name) && !strings.Contains(strings.ReplaceAll(f.Name, "%25", ""), "%")
+		hasValidPieces := f.PieceBytes == 0
 		if i < len(m.Redis) {
 			isLocal = isLocal && redisproc.IsPartName(f.Name)
+			hasValidPieces = hasValidPieces || (f.PieceBytes > 0 && f.Size/f.PieceBytes < maxPieces)
 		}
-		if !isLocal || !objectName.MatchString(f.Object) || f.Size < 0 {
+		if !isLocal || !hasValidPieces || !objectName.MatchString(f.Object) || f.Size < 0 {
 			return fmt.Errorf("the entry of %q is not valid", f.Name)
 		}
 	}

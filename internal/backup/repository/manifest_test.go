@@ -53,7 +53,7 @@ func TestALaterFormatIsNoDamage(t *testing.T) {
 	if _, err := decodeManifest(whole[:len(whole)-1]); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a manifest that is cut off: %v", err)
 	}
-	if _, err := decodeManifest(gzipped(`{"format": 2, "files": 1}`)); err == nil || errors.Is(err, ErrDamaged) {
+	if _, err := decodeManifest(gzipped(`{"format": 3, "files": 1}`)); err == nil || errors.Is(err, ErrDamaged) {
 		t.Errorf("a later format: %v", err)
 	}
 }

@@ -20,7 +20,7 @@ func (w *Writer) RemoveLeftovers(ctx context.Context, wanted []tiermove.File) er
 
 	isWanted := map[string]bool{}
 	for _, f := range wanted {
-		isWanted[objectOf(f)] = true
+		isWanted[w.objectFor(f)] = true
 	}
 	return w.deleteObjects(ctx, func(object string) bool {
 		_, used := w.lastUse[object]

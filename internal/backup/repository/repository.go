@@ -69,7 +69,7 @@ func (r *Repository) Identity(ctx context.Context) (string, error) {
 		id = []byte(rand.Text())
 		err = r.Store.Put(ctx, r.Folder+idFile, strings.NewReader(string(id)))
 	}
-	return fmt.Sprintf("%.16x", id), err
+	return fmt.Sprintf("%.16x", id), r.explainArchived(err)
 }
 
 // IDs lists the backups, oldest first.
@@ -115,7 +115,7 @@ func (r *Repository) Find(ctx context.Context, id string) (*Manifest, error) {
 func (r *Repository) Manifest(ctx context.Context, id string) (*Manifest, error) {
 	encoded, err := r.Store.Read(ctx, r.manifestLocation(id))
 	if err != nil {
-		return nil, err
+		return nil, r.explainArchived(err)
 	}
 
 	m, err := decodeManifest(encoded)
@@ -153,7 +153,7 @@ func (r *Repository) compare(f File, checksum uint32, readErr error) error {
 
 // Extract passes a file to consume, which must read all of it. If that was not the original, it returns a *Damage.
 func (r *Repository) Extract(ctx context.Context, f File, p *tiermove.Progress, consume func(io.Reader) error) error {
-	content := newMeter(tiermove.Stream(ctx, r.Place, filesFolder+f.Object, f.Size), p)
+	content := newMeter(r.read(ctx, f), p)
 	err := consume(content)
 	p.Advance(1, 0)
 	return r.compare(f, content.sum.Sum32(), err)

@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,16 +29,28 @@ type Writer struct {
 	lastUse  map[string]int   // by object: the index in ids of the last backup that has it
 	listed   map[string]int64 // the objects' sizes when the Writer began
 
+	archived map[string]bool   // the objects that cannot be read without a restore in the store
+	renamed  map[string]string // by a file's name: its readable copy, if that is not at the first name for records
+
+	pieceBytes int64
+
 	mu     sync.Mutex      // guards copies and Written
 	copies map[string]File // by object: those that exist and have a checksum
 }
 
 // NewWriter reads what a repository has.
 func NewWriter(ctx context.Context, r *Repository, p *tiermove.Progress) (*Writer, error) {
-	w := &Writer{repo: r, progress: p, lastUse: map[string]int{}, copies: map[string]File{}}
+	w := &Writer{
+		repo: r, progress: p, lastUse: map[string]int{}, copies: map[string]File{},
+		archived: map[string]bool{}, renamed: map[string]string{}, pieceBytes: pieceBytes,
+	}
 	ids, err := r.IDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := w.list(ctx)
 	if err == nil {
-		w.listed, err = r.objects(ctx)
+		err = w.findArchived(ctx, objects)
 	}
 	if err != nil {
 		return nil, err
@@ -62,68 +73,81 @@ func NewWriter(ctx context.Context, r *Repository, p *tiermove.Progress) (*Write
 
 func (w *Writer) remember(id string, m *Manifest) {
 	for _, f := range m.allFiles() {
-		w.lastUse[f.Object] = len(w.ids)
-		if size, exists := w.listed[f.Object]; exists && size == f.Size {
-			w.copies[f.Object] = f
+		for _, p := range f.pieces() {
+			w.lastUse[p.object] = len(w.ids)
+		}
+		if !w.isListed(f) || w.archived[f.Object] {
+			continue
+		}
+
+		w.copies[f.Object] = f
+		if f.Object != hashedName(f.Name) {
+			w.renamed[f.Name] = f.Object
 		}
 	}
 	w.ids = append(w.ids, id)
 	w.Previous = m
 }
 
-// objects returns the sizes of the repository's copies.
-func (r *Repository) objects(ctx context.Context) (map[string]int64, error) {
-	sizes := map[string]int64{}
-	folder := r.Folder + filesFolder
-	err := r.Store.List(ctx, folder, func(o objstore.Object) error {
-		sizes[strings.TrimPrefix(o.Location, folder)] = o.Size
-		return nil
+// isListed reports whether the last listing has a file's whole copy.
+func (w *Writer) isListed(f File) bool {
+	return !slices.ContainsFunc(f.pieces(), func(p piece) bool {
+		size, exists := w.listed[p.object]
+		return !exists || size != p.size
 	})
-	return sizes, err
 }
 
-// objectOf names a file's copy. Other content gets another name, so that no copy of an earlier backup is replaced.
-func objectOf(f tiermove.File) string {
-	identity := f.Name
-	if !f.Constant {
-		identity = fmt.Sprint(f.Name, " ", f.Size, " ", f.Modified.UnixNano())
-	}
-	sum := sha256.Sum256([]byte(identity))
-	return fmt.Sprintf("%x/%x", sum[:1], sum[1:16])
+// list reads the sizes of the repository's copies, and returns their entries.
+func (w *Writer) list(ctx context.Context) (objects []objstore.Object, _ error) {
+	w.listed = map[string]int64{}
+	err := w.repo.Store.List(ctx, w.repo.Folder+filesFolder, func(o objstore.Object) error {
+		w.listed[w.repo.objectAt(o.Location)] = o.Size
+		objects = append(objects, o)
+		return nil
+	})
+	return objects, err
 }
 
 // Has returns the entry of a file that needs no copying.
 func (w *Writer) Has(f tiermove.File) (File, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	entry, has := w.copies[objectOf(f)]
+	entry, has := w.copies[w.objectFor(f)]
 	return entry, has
 }
 
 // NeedsRoom reports whether Copy will add a file to the repository.
-func (w *Writer) NeedsRoom(f tiermove.File) bool { return w.listed[objectOf(f)] != f.Size }
+func (w *Writer) NeedsRoom(f tiermove.File) bool { return w.listed[w.objectFor(f)] != f.Size }
 
 // Copy copies a file from a store. It returns tiermove.ErrChanged if the file is gone.
 func (w *Writer) Copy(ctx context.Context, source movestate.Place, f tiermove.File) error {
+	object := w.objectFor(f)
+	content := tiermove.Stream(ctx, source, f.Name, f.Size)
 	if w.NeedsRoom(f) || f.Size == 0 {
-		_, err := w.put(ctx, f.Name, objectOf(f), tiermove.Stream(ctx, source, f.Name, f.Size))
+		_, err := w.put(f.Name, object, content, func(content io.Reader) error {
+			return w.repo.Store.Put(ctx, w.repo.Folder+filesFolder+object, content)
+		})
 		return err
 	}
 
 	// An interrupted run has stored the file. Writes are atomic, so only the checksum is missing.
-	_, err := w.measure(f.Name, objectOf(f), tiermove.Stream(ctx, source, f.Name, f.Size), discard)
+	_, err := w.measure(f.Name, object, content, discard)
 	return err
 }
 
-// Add stores a file that no other backup has.
+// Add stores a file of Redis, which no other backup has.
 func (w *Writer) Add(ctx context.Context, name string, content io.Reader) (File, error) {
-	return w.put(ctx, name, objectOf(tiermove.File{Name: rand.Text()}), content)
+	object := hashedName(rand.Text())
+	entry, err := w.put(name, object, content, func(content io.Reader) error { return w.putPieces(ctx, object, content) })
+	if entry.Size > w.pieceBytes {
+		entry.PieceBytes = w.pieceBytes
+	}
+	return entry, err
 }
 
-func (w *Writer) put(ctx context.Context, name, object string, content io.Reader) (File, error) {
-	entry, err := w.measure(name, object, content, func(content io.Reader) error {
-		return w.repo.Store.Put(ctx, w.repo.Folder+filesFolder+object, content)
-	})
+// put is measure for content that is written to the repository.
+func (w *Writer) put(name, object string, content io.Reader, store func(io.Reader) error) (File, error) {
+	entry, err := w.measure(name, object, content, store)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -146,18 +170,17 @@ func (w *Writer) measure(name, object string, content io.Reader, consume func(io
 }
 
 // Commit gives a manifest its id and stores it, which makes the backup exist.
-func (w *Writer) Commit(ctx context.Context, m *Manifest) (err error) {
-	w.listed, err = w.repo.objects(ctx)
-	if err != nil {
+func (w *Writer) Commit(ctx context.Context, m *Manifest) error {
+	if _, err := w.list(ctx); err != nil {
 		return err
 	}
 	for _, f := range m.allFiles() {
-		if size, exists := w.listed[f.Object]; !exists || size != f.Size {
+		if !w.isListed(f) {
 			return w.repo.compare(f, 0, tiermove.ErrChanged)
 		}
 	}
 
-	m.Format = format
+	m.Format = m.neededFormat()
 	m.ID = w.nextID(m.Time)
 	if err := m.validate(); err != nil {
 		return err

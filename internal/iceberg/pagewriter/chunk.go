@@ -54,7 +54,7 @@ func (c *Column) addPage(e *encodedPage) error {
 	k.locations = append(k.locations, format.PageLocation{
 		Offset: offset, CompressedPageSize: int32(size), FirstRowIndex: k.rows,
 	})
-	k.countPage(format.DataPageV2, e.encoding)
+	k.countPage(format.DataPage, e.encoding)
 	k.rows += int64(c.rows())
 	k.meta.NumValues += int64(c.count)
 	k.meta.Statistics.NullCount += int64(c.nulls)
@@ -77,6 +77,9 @@ func (c *Column) addPage(e *encodedPage) error {
 }
 
 // countPage counts a page by its encoding. Engines skip a chunk by its dictionary only if all data pages use that.
+//
+// Data pages of version 2 are counted as format.DataPage too. Doris and Impala look only at that kind, so they would
+// miss the pages after a fallback from the dictionary, and with them the rows that match a filter.
 func (k *chunk) countPage(kind format.PageType, encoding format.Encoding) {
 	for i, counted := range k.meta.EncodingStats {
 		if counted.PageType == kind && counted.Encoding == encoding {

@@ -114,6 +114,20 @@ func TestAChunkHasADictionaryWhileValuesRepeat(t *testing.T) {
 	}
 }
 
+// Doris and Impala filter a chunk by its dictionary unless the footer counts a DATA_PAGE in another encoding.
+func TestTheFooterCountsAFallbackAsDataPages(t *testing.T) {
+	f := writePages(t, 100*entryBytes, [][]repeating{pageOf(100, 5), pageOf(1000, 100), pageOf(100, 5)})
+
+	want := []format.PageEncodingStats{
+		{PageType: format.DataPage, Encoding: format.RLEDictionary, Count: 1},
+		{PageType: format.DataPage, Encoding: format.DeltaLengthByteArray, Count: 2},
+		{PageType: format.DictionaryPage, Encoding: format.Plain, Count: 1},
+	}
+	if got := f.Footer().RowGroups[0].Columns[0].MetaData.EncodingStats; !slices.Equal(got, want) {
+		t.Errorf("got the encoding statistics %+v, want %+v", got, want)
+	}
+}
+
 func TestValuesAndTextBoundsOutlastAnyFallback(t *testing.T) {
 	for seed := range testseed.Range(60) {
 		r := rand.New(rand.NewPCG(seed, 0))

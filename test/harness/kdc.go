@@ -133,6 +133,12 @@ func (k *KDC) RotateKeys(principal, keytab string) {
 	k.Admin("ktadd", "-k", keytab, principal)
 }
 
+// RotateToKeyType is RotateKeys, but leaves the principal with keys of one type, such as "aes256-sha2".
+func (k *KDC) RotateToKeyType(principal, keytab, keyType string) {
+	k.t.Helper()
+	k.Admin("ktadd", "-k", keytab, "-e", keyType+":normal", principal)
+}
+
 // Kinit logs a principal in, and writes or replaces the file of a ticket cache.
 func (k *KDC) Kinit(principal, keytab, cache string, lifetime time.Duration) {
 	k.t.Helper()

@@ -2,12 +2,16 @@ package kerberos
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/security/krbclient"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -37,6 +41,53 @@ func TestCommandsLogInFromPropertiesAndProfiles(t *testing.T) {
 
 	_, err := run(t, "", korvet, "topics", "list", "-b", c.Addr, "--sasl-mechanism=GSSAPI")
 	wantError(t, err, "log in to "+c.Addr, "kafka/127.0.0.1")
+}
+
+// The realm's ticket-granting service keeps MIT's default keys, which are all of SHA-1.
+func TestKeytabsNeedOnlyOneTypeOfKey(t *testing.T) {
+	c := startCluster(t)
+	for _, keyType := range []string{"aes256-sha2", "aes128-sha2", "aes128-sha1"} {
+		c.kdc.RotateToKeyType(service, c.brokerKeytab, keyType)
+		keytab := filepath.Join(t.TempDir(), "keytab")
+		c.kdc.RotateToKeyType(application, keytab, keyType)
+
+		_, err := run(t, keyType+"\n", harness.Binary(t), "produce", topic, "-b", c.address, "--sasl-keytab-file", keytab)
+		check(t, err)
+		c.wantRecords(keyType)
+	}
+}
+
+func TestARealmNeedsNoKeyOfSHA1(t *testing.T) {
+	c := startCluster(t)
+	for principal, keytab := range map[string]string{
+		"krbtgt/" + c.kdc.Realm: filepath.Join(t.TempDir(), "keytab"), service: c.brokerKeytab, "admin": c.clientKeytab,
+	} {
+		c.kdc.RotateToKeyType(principal, keytab, "aes256-sha2")
+	}
+
+	c.admin("topics", "list")
+}
+
+func TestAnOutdatedTypeOfKeyInAKeytabIsPassedOver(t *testing.T) {
+	c := startCluster(t)
+	c.kdc.Admin("cpw", "-randkey", "-e", "aes256-sha1:normal,aes256-sha2:normal", "admin")
+	current := filepath.Join(t.TempDir(), "keytab")
+	c.kdc.Admin("ktadd", "-norandkey", "-k", current, "admin")
+
+	keys, err := krbclient.ReadKeytab(c.clientKeytab)
+	check(t, err)
+	newer, err := krbclient.ReadKeytab(current)
+	check(t, err)
+	for _, entry := range newer.Entries {
+		if entry.Key.KeyType == etypeID.AES256_CTS_HMAC_SHA384_192 {
+			keys.Entries = append(keys.Entries, entry)
+		}
+	}
+	mixed, err := keys.Marshal()
+	check(t, err)
+	check(t, os.WriteFile(c.clientKeytab, mixed, 0o600))
+
+	c.admin("topics", "list")
 }
 
 func TestTheHTTPPortTakesAPasswordWhenKafkaTakesOnlyTickets(t *testing.T) {

@@ -160,6 +160,14 @@ func TestHDFSWithAKeytabWorksWithTheOtherFeatures(t *testing.T) {
 		i.command(t, "tables", "move", "--to", c.root+"/moved", "--finish")
 		successor(t, i, c.root+"/moved", "recover")
 	})
+	t.Run("a keytab with only a SHA-2 key", func(t *testing.T) {
+		sha2 := filepath.Join(t.TempDir(), "keytab")
+		kdc.RotateToKeyType("korvet", sha2, "aes256-sha2")
+
+		r := hdfsRig{c, openHDFS(t, c.root, objstore.HDFS{Keytab: sha2, Principal: "korvet", Attempts: 1})}
+		must(t, r.put(t, "/sha2", "content"))
+		r.expect(t, "/sha2", "content")
+	})
 	t.Run("wrong logins", func(t *testing.T) {
 		failure := func(o objstore.HDFS) string {
 			o.Attempts = 1

@@ -62,20 +62,39 @@ func ticketFromKeytab(s *settings, path, principal string) (*credentials.Credent
 
 	// Active Directory does not answer the negotiation of FAST.
 	asker := client.NewWithKeytab(name, realm, keys, conf, client.DisablePAFXFAST(true))
-	offered := slices.DeleteFunc(conf.LibDefaults.DefaultTktEnctypeIDs, func(id int32) bool {
-		_, _, err := keys.GetEncryptionKey(asker.Credentials.CName(), realm, 0, id)
-		return err != nil
-	})
-	if len(offered) == 0 {
+	permitted := conf.LibDefaults.DefaultTktEnctypeIDs
+	own := sortOwnKeysFirst(permitted, keys, principal)
+	if own == 0 {
 		return nil, fmt.Errorf("keytab %s has no AES key for %s that %s permits", path, principal, s.paths)
 	}
-	conf.LibDefaults.DefaultTktEnctypeIDs = offered
 
+	// The first request names only the keytab's types, so that no KDC can reply with a key that the keytab lacks. But
+	// the KDC also takes the session key's type from that list, and its ticket-granting service may have none of them.
+	conf.LibDefaults.DefaultTktEnctypeIDs = permitted[:own]
 	ticket, err := askForTicket(asker)
+	if err != nil && strings.Contains(err.Error(), noCommonTypeCode) {
+		conf.LibDefaults.DefaultTktEnctypeIDs = permitted
+		ticket, err = askForTicket(asker)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("log in as %s with keytab %s and the KDCs of %s: %w", principal, path, s.paths, err)
 	}
 	return ticket, nil
+}
+
+// sortOwnKeysFirst orders encryption types by the version of a principal's keys, newest first, because a KDC replies
+// with the first type that it has a key for. It returns how many of the types the keytab has.
+func sortOwnKeysFirst(encryptionTypes []int32, keys *keytab.Keytab, principal string) int {
+	ranks := map[int32]int64{} // A type without a key has rank 0, which is below that of a key of version 0.
+	for _, entry := range keys.Entries {
+		keyType := entry.Key.KeyType
+		if entry.Principal.String() == principal && slices.Contains(encryptionTypes, keyType) {
+			ranks[keyType] = max(ranks[keyType], int64(entry.KVNO)+1)
+		}
+	}
+
+	slices.SortStableFunc(encryptionTypes, func(a, b int32) int { return cmp.Compare(ranks[b], ranks[a]) })
+	return len(ranks)
 }
 
 // askForTicket does what the client's Login does, but tells when the ticket ends, and starts no goroutine to renew it.

@@ -20,8 +20,9 @@ const (
 	// renewalPause is the longest time between two attempts to replace a ticket that is still valid.
 	renewalPause = time.Minute
 
-	// wrongKeyCode is found by its name, because gokrb5 returns only the text of the KDC's error.
-	wrongKeyCode = "KDC_ERR_PREAUTH_FAILED"
+	// These codes are found by their names, because gokrb5 returns only the text of the KDC's error.
+	wrongKeyCode     = "KDC_ERR_PREAUTH_FAILED"
+	noCommonTypeCode = "KDC_ERR_ETYPE_NOSUPP"
 )
 
 // Options say who logs in. The zero value uses the ticket that kinit has left.

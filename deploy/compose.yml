@@ -13,6 +13,7 @@ services:
       KORVET_BROKER_LISTENERS_0_PORT: "19092"
       KORVET_BROKER_LISTENERS_0_ADVERTISED_HOST: korvet
       KORVET_CONSOLE_ALLOW_REMOTE: "true" # a published port does not connect from loopback
+      KORVET_SQL_ENABLED: "true" # also on Linux before 6.7, which cannot fully confine a query; remove it if you open the port
       KORVET_REDIS_URI: redis://redis:6379
       KORVET_STORAGE_REMOTE_PATH: s3://korvet/tables
       KORVET_STORAGE_REMOTE_OVERFLOW: "true" # large topics move to the bucket before Redis is full

@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
+	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
@@ -48,6 +49,7 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 		address.Scheme = "https"
 	}
 	h.log.Info("serving the console", "url", address.String())
+	logWhySQLIsOff(h.log, c, confine.Check(), h.queries.CheckInstalled())
 	return console.New(o).Register
 }
 

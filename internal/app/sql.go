@@ -1,9 +1,11 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/query/confine"
@@ -36,6 +38,20 @@ func (h *httpService) refuseSQL(ctx context.Context, isLocal bool) error {
 		return errBucketAfterUpgrade
 	}
 	return nil
+}
+
+// logWhySQLIsOff logs what the settings, the kernel or the machine lack for the queries of the console's users.
+// unconfined is the result of confine.Check, and missing that of Engine.CheckInstalled.
+func logWhySQLIsOff(log *slog.Logger, c *config.Config, unconfined, missing error) {
+	forLocal := checkSQLSettings(c, unconfined, true)
+	forRemote := checkSQLSettings(c, unconfined, false)
+	if forLocal == nil && forRemote != nil && c.Console.AllowRemote {
+		log.Info("the console's SQL is off for other machines, proxies and published ports", "reason", forRemote)
+	}
+
+	if reason := cmp.Or(forLocal, missing); reason != nil {
+		log.Info("the console's SQL is off", "reason", reason)
+	}
 }
 
 // checkSQLSettings returns why the settings allow a user no queries, or nil. unconfined is the result of

@@ -3,6 +3,7 @@ package app
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -35,6 +36,38 @@ func TestUnconfinedQueriesNeedALocalUserOrASetting(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := fmt.Sprint(checkSQLSettings(cfg, c.unconfined, c.isLocal)); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestTheStartSaysWhySQLIsOff(t *testing.T) {
+	const logins, remote = "--korvet.broker.sasl.enabled=true ", "--korvet.console.allow-remote=true "
+	const reason = `reason="an old kernel: if you trust the console's users, set korvet.sql.enabled=true"`
+	old := errors.New("an old kernel")
+
+	for _, c := range []struct {
+		flags               string
+		unconfined, missing error
+		want                string // empty if nothing is logged
+	}{
+		{remote, nil, nil, ""},
+		{"", old, nil, ""},
+		{remote + "--korvet.sql.enabled=true", old, nil, ""},
+		{remote, old, nil, `published ports" ` + reason},
+		{logins, old, nil, `SQL is off" ` + reason},
+		{"--korvet.sql.enabled=false", nil, nil, `SQL is off" reason="korvet.sql.enabled is false"`},
+		{"", nil, errors.New("no DuckDB"), `SQL is off" reason="no DuckDB"`},
+	} {
+		cfg, _, err := config.Load(config.Sources{NoFile: true, Flags: strings.Fields("--korvet.storage.remote.path=file:///t " + c.flags)})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var logged strings.Builder
+		logWhySQLIsOff(slog.New(slog.NewTextHandler(&logged, nil)), cfg, c.unconfined, c.missing)
+		got := logged.String()
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

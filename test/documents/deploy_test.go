@@ -78,6 +78,29 @@ func TestComposeRestartsEveryServiceAndOverflows(t *testing.T) {
 	}
 }
 
+// Without the setting, a kernel that cannot confine a query leaves SQL off for a published port.
+func TestComposeEnablesSQLOnlyForItsOwnMachine(t *testing.T) {
+	var compose struct {
+		Services map[string]struct {
+			Ports       []string
+			Environment map[string]string
+		}
+	}
+	if err := yaml.Unmarshal([]byte(read(t, deployDir+"compose.yml")), &compose); err != nil {
+		t.Fatal(err)
+	}
+
+	broker := compose.Services["korvet"]
+	if enabled := broker.Environment["KORVET_SQL_ENABLED"]; enabled != "true" {
+		t.Errorf("KORVET_SQL_ENABLED is %q", enabled)
+	}
+	for _, port := range broker.Ports {
+		if !strings.HasPrefix(port, "127.0.0.1:") {
+			t.Errorf("the port %s is open to other machines", port)
+		}
+	}
+}
+
 func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 	reference := read(t, "../../docs/reference/metrics.md") // generated from the collectors
 	for _, file := range []string{"alerts.yml", "dashboard.json"} {

@@ -69,10 +69,19 @@ func (q *request) snippets(table, location string) []snippet {
 		return nil
 	}
 
+	catalog := endpoint.Catalog
+	store := storeSetupOf(location)
+	if q.opt.ServesFiles { // This works without the store's keys, and from outside the broker's container.
+		catalog = endpoint.ServedCatalog
+		store = storeSetup{spark: fmt.Sprintf(bundle, "aws")}
+	}
+	uri := endpoint.Origin(q.http).String() + endpoint.PublicPath(q.http, catalog)
+
 	var duckDB, pyIceberg, spark string // each engine's login
 	switch {
 	case q.opt.Auth != nil:
-		duckDB = "CLIENT_ID 'USER', CLIENT_SECRET 'PASSWORD'"
+		// DuckDB gets its first token without OAUTH2_SERVER_URI, but cannot renew it.
+		duckDB = "CLIENT_ID 'USER', CLIENT_SECRET 'PASSWORD',\n  OAUTH2_SERVER_URI '" + uri + "/v1/oauth/tokens'"
 		pyIceberg = `, credential="USER:PASSWORD"`
 		spark = fmt.Sprintf(sparkOption, "credential=USER:PASSWORD")
 	case q.opt.CatalogToken:
@@ -83,13 +92,6 @@ func (q *request) snippets(table, location string) []snippet {
 		duckDB = "AUTHORIZATION_TYPE 'none'"
 	}
 
-	catalog := endpoint.Catalog
-	store := storeSetupOf(location)
-	if q.opt.ServesFiles { // This works without the store's keys, and from outside the broker's container.
-		catalog = endpoint.ServedCatalog
-		store = storeSetup{spark: fmt.Sprintf(bundle, "aws")}
-	}
-	uri := endpoint.Origin(q.http).String() + endpoint.PublicPath(q.http, catalog)
 	namespace := q.Storage.Namespace + "_live"
 	return []snippet{
 		{"DuckDB", fmt.Sprintf(duckDBSnippet, uri, duckDB, namespace, table, store.duckDB)},

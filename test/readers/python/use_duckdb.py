@@ -27,7 +27,7 @@ class Engine:
         login = f"TOKEN '{settings['token']}'" if settings["token"] else "AUTHORIZATION_TYPE 'none'"
         if settings.get("credential"):
             user, password = settings["credential"].split(":", 1)
-            login = f"CLIENT_ID '{user}', CLIENT_SECRET '{password}'"
+            login = f"CLIENT_ID '{user}', CLIENT_SECRET '{password}', OAUTH2_SERVER_URI '{settings['uri']}/v1/oauth/tokens'"
             self.connection.execute(f"SET ca_cert_file = '{settings['ca']}'")
         if settings["uri"]:
             self.connection.execute(f"ATTACH '' AS korvet (TYPE iceberg, ENDPOINT '{settings['uri']}', {login})")

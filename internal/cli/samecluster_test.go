@@ -44,12 +44,15 @@ func (d defaults) run(t *testing.T, line string) (warnings string, _ error) {
 	return stderr.String() + out.String(), err
 }
 
+// readyDuckDB stands in for DuckDB, and is chosen even if the machine has the one from korvet duckdb install.
+const readyDuckDB = "#!/bin/sh\necho korvet: v1.5.5 linux_amd64\n"
+
 func TestACommandDoesNotMixTheAddressesOfTwoClusters(t *testing.T) {
 	skipIfShort(t)
 	usual, named := newHome(t).startEphemeral(nil), newHome(t).startEphemeral(nil)
 	d := defaults{usual.BootstrapServers, usual.SchemaRegistry, securitytest.WriteFile(t, "korvet.redis.uri: "+usual.Redis)}
 	home := t.TempDir()
-	if err := os.WriteFile(filepath.Join(home, "duckdb"), []byte("#!/bin/sh\n"), 0o700); err != nil {
+	if err := os.WriteFile(filepath.Join(home, "duckdb"), []byte(readyDuckDB), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", home)

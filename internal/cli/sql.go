@@ -43,7 +43,8 @@ func newSQL(e *env) *cobra.Command {
 		Long: `Run DuckDB on the live tables, which have every committed record of the tiered topics. Without a query
 or --file, DuckDB prompts for statements or reads them from standard input. The exit status is DuckDB's.
 
-It uses the duckdb in PATH, or else the one from 'korvet duckdb install'. Without either, the broker runs the queries.
+It uses the duckdb in PATH, or the one from 'korvet duckdb install' if the first is missing, too old or lacks its
+extensions. Without either, the broker runs the queries.
 
 For S3, DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION
 and $AWS_ENDPOINT_URL. Without keys, or for a directory that you cannot read, the broker serves the files, read-only.

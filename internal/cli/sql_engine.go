@@ -15,7 +15,7 @@ import (
 // or else offers to install DuckDB.
 func chooseEngine(ctx context.Context, e *env, session *duckdb.Session) (onBroker bool, missing error) {
 	dir := variable(e.vars, duckDBDirVariable)
-	session.Installation, missing = duckdb.Find(dir)
+	session.Installation, missing = duckdb.Find(dir, session.Vars)
 	if !errors.Is(missing, install.ErrNotInstalled) {
 		return false, missing
 	}
@@ -40,7 +40,7 @@ func chooseEngine(ctx context.Context, e *env, session *duckdb.Session) (onBroke
 	if err := installDuckDB(ctx, e); err != nil {
 		return false, err
 	}
-	session.Installation, missing = duckdb.Find(dir)
+	session.Installation, missing = duckdb.Find(dir, session.Vars)
 	return false, missing
 }
 

@@ -73,7 +73,8 @@ func TestSQLInScripts(t *testing.T) {
 	}
 
 	offline := s.withInitFile("SET custom_extension_repository = '" + t.TempDir() + "';")
-	offline.expectFailure(1, `duckdb -c "INSTALL avro; INSTALL httpfs; INSTALL iceberg"`, "sql", "SELECT 1")
+	offline.with("KORVET_SQL_DUCKDB_DIR="+t.TempDir()).
+		expectFailure(1, `duckdb -c "INSTALL avro; INSTALL httpfs; INSTALL iceberg"`, "sql", "SELECT 1")
 }
 
 func TestSQLWorksForAUserOfOneTopic(t *testing.T) {

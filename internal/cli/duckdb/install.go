@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,10 @@ const (
 	installAdvice = "install the tested version, " + install.Version + ", with 'pipx install --force duckdb-cli==" +
 		install.Version + "' or from https://duckdb.org/install"
 
+	// These make up the oldest version of DuckDB that korvet supports.
+	oldestMajor = 1
+	oldestMinor = 5
+
 	inspectTimeout = 10 * time.Second
 	// inspectQuery prints one line, which inspected finds among whatever ~/.duckdbrc prints.
 	inspectQuery = `SELECT concat_ws(' ', 'korvet:', version(), (FROM pragma_platform()),
@@ -25,38 +30,74 @@ const (
 
 var inspected = regexp.MustCompile(`(?m)^korvet: (v\S+) (\w+)([a-z ]*)$`)
 
-// Find returns the duckdb in PATH, which has its own extensions, or else the result of install.Find.
-func Find(dir string) (install.Installation, error) {
+// Find returns the duckdb in PATH, which has its own extensions, or else the result of install.Find. If both exist, the
+// one in PATH must be ready to read the tables. vars is the environment in which it would run.
+func Find(dir string, vars []string) (install.Installation, error) {
+	own, missing := install.Find(dir)
 	path, err := exec.LookPath("duckdb")
 	if errors.Is(err, exec.ErrNotFound) {
-		return install.Find(dir)
+		return own, missing
+	}
+
+	if missing == nil && (err != nil || !isReady(path, vars)) {
+		return own, nil
 	}
 	return install.Installation{Program: path}, err
 }
 
-// adviseOnInstallation says what to install after DuckDB has failed to attach the catalog. Looking only then keeps a
-// second start of DuckDB out of every query that works.
-func (s *Session) adviseOnInstallation() {
+// isReady reports whether a DuckDB starts, is recent enough, and has nothing to download.
+func isReady(program string, vars []string) bool {
+	found, answered := inspect(program, vars)
+	return answered && len(found.missing) == 0 && !found.isTooOld()
+}
+
+// inspection is what a DuckDB says about itself.
+type inspection struct {
+	version  string // such as v1.5.5
+	platform string
+	missing  []string // extensions
+}
+
+// inspect lets DuckDB read ~/.duckdbrc, which may say where its extensions are.
+func inspect(program string, vars []string) (_ inspection, answered bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), inspectTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, s.Program, "-list", "-c", inspectQuery)
-	cmd.Env = s.Vars
-	out, _ := cmd.Output() // Without an answer, DuckDB's first error has to do.
+
+	cmd := exec.CommandContext(ctx, program, "-list", "-c", inspectQuery)
+	cmd.Env = vars
+	cmd.WaitDelay = exitPatience
+	out, _ := cmd.Output() // A failure leaves no answer in the output.
+
 	found := inspected.FindStringSubmatch(string(out))
 	if found == nil {
+		return inspection{}, false
+	}
+	return inspection{version: found[1], platform: found[2], missing: strings.Fields(found[3])}, true
+}
+
+func (i inspection) isTooOld() bool {
+	var major, minor int
+	_, _ = fmt.Sscanf(i.version, "v%d.%d", &major, &minor) // An unreadable version counts as 0.0.
+	return cmp.Or(cmp.Compare(major, oldestMajor), cmp.Compare(minor, oldestMinor)) < 0
+}
+
+// adviseOnInstallation says what to install after DuckDB has failed to attach the catalog.
+func (s *Session) adviseOnInstallation() {
+	found, answered := inspect(s.Program, s.Vars)
+	if !answered { // DuckDB's first error has to do.
 		return
 	}
 
-	version, platform := found[1], found[2]
-	if missing := strings.Fields(found[3]); len(missing) > 0 {
+	if len(found.missing) > 0 {
 		s.Warn(fmt.Sprintf(`DuckDB lacks extensions, which this command downloads: duckdb -c "INSTALL %s"`,
-			strings.Join(missing, "; INSTALL ")))
-		for _, name := range missing {
+			strings.Join(found.missing, "; INSTALL ")))
+		for _, name := range found.missing {
 			s.Warn(fmt.Sprintf(`without internet access, copy https://extensions.duckdb.org/%s/%s/%s here, and run: `+
-				`duckdb -c "INSTALL './%[3]s'"`, version, platform, name+".duckdb_extension.gz"))
+				`duckdb -c "INSTALL './%[3]s'"`, found.version, found.platform, name+".duckdb_extension.gz"))
 		}
+		s.Warn("or run 'korvet duckdb install', which gives korvet a DuckDB of its own")
 	}
-	if version != "v"+install.Version {
-		s.Warn("this is DuckDB " + version + "; if it keeps failing, " + installAdvice)
+	if found.version != "v"+install.Version {
+		s.Warn("this is DuckDB " + found.version + "; if it keeps failing, " + installAdvice)
 	}
 }

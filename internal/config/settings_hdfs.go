@@ -27,7 +27,7 @@ func hdfsSettings() []setting {
 			doc: "Principal in the keytab. `_HOST` stands for this machine's host name."},
 		{name: hdfsGroup + "timeout", def: "20s",
 			field: func(c *Config) any { return &of(c).Timeout }, check: between(100, 3_600_000),
-			doc: "How long a name node or data node may be silent before another is tried."},
+			doc: "How long a name node, data node or key server may be silent before another is tried."},
 	}
 }
 

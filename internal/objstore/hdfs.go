@@ -35,7 +35,7 @@ func openHDFS(location string, o HDFS) (Store, error) {
 
 func (h *hdfsStore) warning() string { return h.cluster.Warning }
 
-func (h *hdfsStore) makePrivate() { h.cluster.Umask = 0o077 }
+func (h *hdfsStore) makePrivate() { h.cluster.MakePrivate() }
 
 // at calls do with the path of a location, and wraps the error.
 func (h *hdfsStore) at(verb, location string, do func(name string) error) error {

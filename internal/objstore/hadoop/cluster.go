@@ -42,8 +42,6 @@ type Options struct {
 
 // Cluster is one name service. It is safe for concurrent use, and need not be closed.
 type Cluster struct {
-	// Umask applies to new files and directories. It may be changed before the first request.
-	Umask fs.FileMode
 	// Warning names a setting of Hadoop's that is only partly followed, or is empty.
 	Warning string
 
@@ -54,6 +52,9 @@ type Cluster struct {
 	replication int              // 0 leaves it to the name node
 	timeout     time.Duration
 	attempts    int
+
+	umask            fs.FileMode
+	aclsReplaceUmask bool // below a directory with a default ACL, as in POSIX
 
 	mu   sync.Mutex
 	idle []*Session

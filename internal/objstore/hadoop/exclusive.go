@@ -25,7 +25,7 @@ func (c *Cluster) PutIfAbsent(ctx context.Context, name string, body []byte) err
 
 	return c.withTemp(ctx, path.Dir(name), func(s *Session, temp string) error {
 		own := path.Base(temp)
-		if err := s.MkdirAll(temp, 0o777&^c.Umask); err != nil {
+		if err := s.makeDirectory(temp); err != nil {
 			return err
 		}
 		if err := s.write(path.Join(temp, own), &source{head: body}); err != nil {

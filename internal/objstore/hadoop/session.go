@@ -126,6 +126,9 @@ func (s *Session) logIn(address string) (err error) {
 	}
 
 	if err == nil {
+		err = s.limitKeyRequests()
+	}
+	if err == nil {
 		_, err = s.Stat("/") // A standby refuses this.
 	}
 	if err != nil && login == nil && isHangUp(err) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"os"
 	"os/user"
@@ -100,14 +99,16 @@ func (c *Cluster) readFileDefaults(conf hadoopconf.HadoopConf) error {
 	}
 	c.replication = int(replication)
 
-	const umaskName = "fs.permissions.umask-mode"
-	umask, err := strconv.ParseUint(cmp.Or(conf[umaskName], "022"), 8, 9)
-	if err != nil {
-		return fmt.Errorf("%s must be an octal number such as 022, not %q", umaskName, conf[umaskName])
+	umask, ok := parseUmask(cmp.Or(conf[umaskSetting], "022"))
+	if !ok {
+		return fmt.Errorf("%s must be octal or symbolic, such as 027 or u=rwx,g=rx,o=, not %q", umaskSetting, conf[umaskSetting])
 	}
-	c.Umask = fs.FileMode(umask)
+	c.umask = umask
+	c.aclsReplaceUmask = !strings.EqualFold(conf["dfs.namenode.posix.acl.inheritance.enabled"], "false")
 	return nil
 }
+
+const umaskSetting = "fs.permissions.umask-mode"
 
 // chooseLogin decides who the client is, without asking a KDC.
 func (c *Cluster) chooseLogin(conf hadoopconf.HadoopConf, o Options) error {

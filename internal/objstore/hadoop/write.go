@@ -175,7 +175,11 @@ func (s *Session) writeOnce(name string, content *source, replicas int, blockSiz
 
 // create also creates the missing directories.
 func (s *Session) create(name string, replicas int, blockSize int64) (*hdfs.FileWriter, error) {
-	umask := s.cluster.Umask
+	umask, err := s.umaskIn(path.Dir(name))
+	if err != nil {
+		return nil, err
+	}
+
 	w, err := s.CreateFile(name, replicas, blockSize, 0o666&^umask)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return w, err

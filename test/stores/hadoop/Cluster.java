@@ -10,6 +10,7 @@ import org.apache.hadoop.hdfs.HdfsConfiguration;
 import org.apache.hadoop.hdfs.MiniDFSCluster;
 import org.apache.hadoop.hdfs.MiniDFSNNTopology;
 import org.apache.hadoop.hdfs.server.namenode.ha.HATestUtil;
+import org.apache.hadoop.hdfs.tools.CryptoAdmin;
 import org.apache.hadoop.hdfs.tools.DFSAdmin;
 import org.apache.hadoop.hdfs.tools.ECAdmin;
 import org.apache.hadoop.util.ToolRunner;
@@ -68,6 +69,7 @@ public class Cluster {
       case "dfs" -> status = ToolRunner.run(client, new FsShell(), args);
       case "dfsadmin" -> status = ToolRunner.run(client, new DFSAdmin(), args);
       case "ec" -> status = ToolRunner.run(client, new ECAdmin(client), args);
+      case "crypto" -> status = ToolRunner.run(client, new CryptoAdmin(client), args);
       case "activate" -> cluster.transitionToActive(Integer.parseInt(args[0]));
       case "stand-by" -> cluster.transitionToStandby(Integer.parseInt(args[0]));
       case "stop-name-node" -> cluster.shutdownNameNode(Integer.parseInt(args[0]));

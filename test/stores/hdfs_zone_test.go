@@ -19,6 +19,7 @@ import (
 type keyServer struct {
 	hangs  atomic.Int32 // how many of the next requests to decrypt a key get no answer
 	onHang atomic.Pointer[context.CancelFunc]
+	isLong atomic.Bool // decrypted keys have 256 bits
 }
 
 func (k *keyServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -37,6 +38,9 @@ func (k *keyServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		answer = object{"material": zeros}
+		if k.isLong.Load() {
+			answer = object{"material": strings.Repeat("A", 43)}
+		}
 	}
 
 	w.Header().Set("Content-Type", "application/json")
@@ -50,7 +54,7 @@ func (k *keyServer) hang(r *http.Request) {
 	<-r.Context().Done()
 }
 
-func TestHDFSDoesNotWaitForAHungKeyServer(t *testing.T) {
+func TestHDFSKeyServerFaults(t *testing.T) {
 	keys := &keyServer{}
 	server := httptest.NewServer(keys)
 	t.Cleanup(server.Close)
@@ -59,7 +63,7 @@ func TestHDFSDoesNotWaitForAHungKeyServer(t *testing.T) {
 	c.run(t, "crypto -createZone -keyName zone -path /korvet")
 	r := hdfsRig{c, openHDFS(t, c.root, objstore.HDFS{Timeout: 2 * time.Second})}
 
-	t.Run("a request is repeated", func(t *testing.T) {
+	t.Run("a hung request is repeated", func(t *testing.T) {
 		keys.hangs.Store(1)
 		must(t, r.put(t, "/file", "content"))
 
@@ -78,5 +82,9 @@ func TestHDFSDoesNotWaitForAHungKeyServer(t *testing.T) {
 
 		_, err := openHDFS(t, c.root, objstore.HDFS{Timeout: time.Hour}).Read(ctx, c.root+"/file")
 		expectKind(t, err, context.Canceled)
+	})
+	t.Run("a key of 256 bits is refused with advice", func(t *testing.T) {
+		keys.isLong.Store(true)
+		expectText(t, fmt.Sprint(r.put(t, "/long", "content")), "use a zone whose key has 128 bits")
 	})
 }

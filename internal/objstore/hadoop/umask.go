@@ -12,7 +12,7 @@ var umaskClause = regexp.MustCompile(`^([ugoa]*)[-+=]*([-+=])([rwx]*)$`)
 
 // parseUmask reads fs.permissions.umask-mode, which is an octal number or a list such as u=rwx,g=rx,o=.
 func parseUmask(text string) (umask fs.FileMode, ok bool) {
-	if octal, err := strconv.ParseUint(strings.TrimPrefix(text, "+"), 8, 9); err == nil {
+	if octal, err := strconv.ParseUint(text, 8, 9); err == nil {
 		return fs.FileMode(octal), true
 	}
 

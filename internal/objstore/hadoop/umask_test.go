@@ -10,7 +10,7 @@ import (
 
 func TestTheUmaskIsReadAsHadoopReadsIt(t *testing.T) {
 	for text, want := range map[string]fs.FileMode{
-		"": 0o022, "027": 0o027, "0077": 0o077, "+002": 0o002,
+		"": 0o022, "027": 0o027, "0077": 0o077,
 		"u=rwx,g=rx,o=": 0o027, "u=rwx, go=rx,": 0o022, "a+rwx": 0, "=rx": 0o222, "u=rwx": 0o077, "ua=r": 0o377,
 		"a=rwx,o-w": 0o007, "u=r,u+w": 0o577, "u-=rw,,g=-r": 0o177,
 	} {
@@ -21,7 +21,7 @@ func TestTheUmaskIsReadAsHadoopReadsIt(t *testing.T) {
 		}
 	}
 
-	for _, text := range []string{"1022", "089", "-022", "rwx", "u=rwX", "o=t", "u=r g=r", "u=r+w", ",u=r", "g=u"} {
+	for _, text := range []string{"1022", "089", "-022", "+002", "rwx", "u=rwX", "o=t", "u=r g=r", "u=r+w", ",u=r", "g=u"} {
 		if umask, ok := parseUmask(text); ok {
 			t.Errorf("%q is taken for %03o", text, umask)
 		}

@@ -92,13 +92,36 @@ groups:
         annotations:
           summary: "Object store requests fail: {{ $labels.error_type }}."
           description: Run korvet doctor.
-      - alert: KorvetBackupFailing
-        expr: max(korvet_backup_failing) == 1 or time() - max(korvet_backup_last_success_timestamp_seconds) > 120
+      - alert: KorvetRecoveryFileFailing
+        expr: max(korvet_recovery_file_failing) == 1 or time() - max(korvet_recovery_file_last_success_timestamp_seconds) > 120
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The recovery file of topics, settings and offsets is not being written."
-          description: Changes since the last recovery file would be lost with Redis. Run korvet doctor, and give all workers the same store and korvet.storage.remote.backup.* settings.
+          description: Changes since the last recovery file would be lost with Redis. Run korvet doctor, and give all workers the same store and korvet.storage.remote.recovery-file.* settings.
+      # These two are silent with korvet.backup.max-age=0, and in an installation that korvet backup refuses.
+      - alert: KorvetBackupMissing
+        expr: max(korvet_full_backup_newest_timestamp_seconds) == 0 and max(korvet_full_backup_max_age_seconds) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup is known."
+          description: Run korvet backup create regularly, and after korvet recover once with --take-over. To do without backups, set korvet.backup.max-age=0.
+      - alert: KorvetBackupOverdue
+        expr: time() - max(korvet_full_backup_newest_timestamp_seconds > 0) > max(korvet_full_backup_max_age_seconds > 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest backup is {{ $value | humanizeDuration }} old."
+          description: Run korvet doctor, and check the job that runs korvet backup create.
+      # The alert ends after 36 hours, because the location may have been a mistake that is never used again.
+      - alert: KorvetBackupFailed
+        expr: time() - max by (location) (korvet_full_backup_location_failure_timestamp_seconds > 0) < 36 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup to {{ $labels.location }} has failed."
+          description: Run korvet doctor, which gives the reason. After a restore or korvet recover, give --take-over once.
       # The threshold is three times the default korvet.storage.worker.tick-interval.
       - alert: KorvetRecordsNotCopied
         expr: max by (topic) (korvet_storage_uncopied_overdue_seconds) > 180

@@ -111,12 +111,33 @@ tests:
       - {series: 'korvet_storage_uncopied_overdue_seconds{instance="a",topic="t"}', values: 0x9 60+60x5 stale}
       - {series: 'korvet_storage_uncopied_overdue_seconds{instance="b",topic="t"}', values: _x16 420+60x10}
       - {series: 'korvet_storage_uncopied_overdue_seconds{instance="b",topic="waits-for-ticks"}', values: 120x30}
-      - {series: 'korvet_backup_last_success_timestamp_seconds{instance="a"}', values: 0+60x10 600x20}
-      - {series: 'korvet_backup_last_success_timestamp_seconds{instance="b"}', values: 0x30}
+      - {series: 'korvet_recovery_file_last_success_timestamp_seconds{instance="a"}', values: 0+60x10 600x20}
+      - {series: 'korvet_recovery_file_last_success_timestamp_seconds{instance="b"}', values: 0x30}
     promql_expr_test:
       - {expr: *firing, eval_time: 17m, exp_samples: []}
       - expr: *firing
         eval_time: 18m
         exp_samples:
           - {labels: '{alertname="KorvetRecordsNotCopied"}', value: 1}
-          - {labels: '{alertname="KorvetBackupFailing"}', value: 1}
+          - {labels: '{alertname="KorvetRecoveryFileFailing"}', value: 1}
+  - name: the first backup comes late, then one of two locations fails, and then no backup follows
+    interval: 2m
+    input_series:
+      - {series: 'korvet_full_backup_max_age_seconds{instance="a"}', values: 129600x1500}
+      - {series: 'korvet_full_backup_newest_timestamp_seconds{instance="a"}', values: 0x59 7200x1440}
+      - {series: 'korvet_full_backup_location_failure_timestamp_seconds{instance="a",location="s3://a"}', values: _x60 0x1440}
+      - {series: 'korvet_full_backup_location_failure_timestamp_seconds{instance="a",location="s3://b"}', values: _x120 14400x1380}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 50m, exp_samples: []}
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="KorvetBackupMissing"}', value: 1}]}
+      - {expr: *firing, eval_time: 3h, exp_samples: []}
+      - {expr: *firing, eval_time: 5h, exp_samples: [{labels: '{alertname="KorvetBackupFailed"}', value: 1}]}
+      - {expr: *firing, eval_time: 41h, exp_samples: [{labels: '{alertname="KorvetBackupOverdue"}', value: 1}]}
+  - name: no backups are expected
+    interval: 1m
+    input_series:
+      - {series: 'korvet_full_backup_max_age_seconds{instance="a"}', values: 0x150}
+      - {series: 'korvet_full_backup_newest_timestamp_seconds{instance="a"}', values: 0x90 60x60}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 80m, exp_samples: []}
+      - {expr: *firing, eval_time: 140m, exp_samples: []}

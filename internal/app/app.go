@@ -187,7 +187,7 @@ func (b *Broker) Stop() {
 			p.drain(ctx)
 			p.losses.flush(ctx)
 			if p.worker != nil {
-				p.worker.writeLastBackup(ctx)
+				p.worker.writeLastRecoveryFile(ctx)
 			}
 		}
 		b.cancel()

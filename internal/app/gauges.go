@@ -29,6 +29,7 @@ func newMetrics(p *process, current func() *parts) *metrics.Metrics {
 		RedisUp:     g.redisUp,
 		RedisMemory: g.redisMemory,
 		Peers:       peers,
+		Backups:     newBackupGauges(current).backups,
 	})
 }
 

@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// backupBucket is the bucket whose worker also writes the backup.
-	backupBucket = 0
-	// lastBackupTimeout bounds the backup that a process writes while it stops.
-	lastBackupTimeout = 3 * time.Second
+	// recoveryFileBucket is the bucket whose worker also writes the recovery file.
+	recoveryFileBucket = 0
+	// lastRecoveryFileTimeout bounds the recovery file that a process writes while it stops.
+	lastRecoveryFileTimeout = 3 * time.Second
 )
 
-// openBackup creates the backup writer, if this process has a store. It sends no request.
-func (w *workerRole) openBackup() {
+// openRecoveryFile creates the recovery file's writer, if this process has a store. It sends no request.
+func (w *workerRole) openRecoveryFile() {
 	p := w.parts
-	c := &p.cfg.Storage.Remote.Backup
+	c := &p.cfg.Storage.Remote.RecoveryFile
 	if p.tier == nil || !c.Enabled {
 		return
 	}
@@ -30,7 +30,7 @@ func (w *workerRole) openBackup() {
 	}
 	sources := recoveryfile.Sources{
 		Redis:     recoveryfile.Redis{Client: p.redis, Namespace: p.cfg.Namespace},
-		Metadata:  backupMetadata{p.store.Topics, p.store.Configs},
+		Metadata:  recoveryMetadata{p.store.Topics, p.store.Configs},
 		Groups:    groupcoord.NewRedisStore(p.redis, p.cfg.Namespace, "", p.cfg.Redis.Timeout),
 		LogRanges: p.localStore.LogRanges, Activity: w.activityFeed().Poll, ArchiveSchemas: p.schemas.ArchiveAll,
 		Shares: p.shareStore.Read, Format: p.store.Format, Unchecked: p.rewind.Unchecked, Rewound: p.rewind.Recheck,
@@ -39,31 +39,31 @@ func (w *workerRole) openBackup() {
 		sources.Messages = p.messages
 	}
 	archive := recoveryfile.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
-	p.metrics.Backup.BackupEnabled()
-	w.backup = recoveryfile.NewWriter(settings, sources, archive, p.metrics.Backup, p.log.With(componentKey, "worker"))
+	p.metrics.RecoveryFile.Enabled()
+	w.recoveryFile = recoveryfile.NewWriter(settings, sources, archive, p.metrics.RecoveryFile, p.log.With(componentKey, "worker"))
 }
 
-// backupMetadata implements recoveryfile.Metadata.
-type backupMetadata struct {
+// recoveryMetadata implements recoveryfile.Metadata.
+type recoveryMetadata struct {
 	*metadata.Topics
 	*metadata.Configs
 }
 
-func (w *workerRole) writesBackup() bool {
+func (w *workerRole) writesRecoveryFile() bool {
 	p := w.parts
-	return w.backup != nil && w.storage.Holds(backupBucket) && p.guards.halt.Err() == nil && !p.rewind.Holding() &&
+	return w.recoveryFile != nil && w.storage.Holds(recoveryFileBucket) && p.guards.halt.Err() == nil && !p.rewind.Holding() &&
 		!p.store.Cluster.CutOff()
 }
 
-// writeLastBackup saves the latest commits, in case the whole cluster is being stopped.
-func (w *workerRole) writeLastBackup(ctx context.Context) {
+// writeLastRecoveryFile saves the latest commits, in case the whole cluster is being stopped.
+func (w *workerRole) writeLastRecoveryFile(ctx context.Context) {
 	p := w.parts
-	if !w.writesBackup() || !p.store.Healthy() || p.objectStore.failing.Load() {
+	if !w.writesRecoveryFile() || !p.store.Healthy() || p.objectStore.failing.Load() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lastBackupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lastRecoveryFileTimeout)
 	defer cancel()
-	if err := w.backup.Flush(ctx); err != nil {
+	if err := w.recoveryFile.Flush(ctx); err != nil {
 		p.log.Warn("stopping: the latest changes are not in the recovery file", "error", err)
 	}
 }

@@ -28,7 +28,8 @@ type workerRole struct {
 	uncopied  *uncopied.Tracker
 	announcer *segmentevents.Announcer // nil without a remote tier
 	peers     *copyPeers               // nil without a remote tier
-	backup    *recoveryfile.Writer     // nil: this process never writes the backup
+
+	recoveryFile *recoveryfile.Writer // nil: this process never writes the recovery file
 
 	copyRequests activity.CopyRequests
 }
@@ -39,7 +40,7 @@ func newWorkerRole(p *parts) *workerRole {
 	w.announcer = w.newAnnouncer()
 	w.uncopied = w.newUncopiedTracker()
 	w.openStorage()
-	w.openBackup()
+	w.openRecoveryFile()
 	return w
 }
 
@@ -55,8 +56,8 @@ func (w *workerRole) run(ctx context.Context) {
 	if w.announcer != nil {
 		running.Go(func() { w.announcer.Run(ctx) })
 	}
-	if w.backup != nil {
-		running.Go(func() { w.backup.Run(ctx, w.writesBackup) })
+	if w.recoveryFile != nil {
+		running.Go(func() { w.recoveryFile.Run(ctx, w.writesRecoveryFile) })
 	}
 }
 

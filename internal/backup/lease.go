@@ -49,6 +49,7 @@ func (l *lease) acquire(ctx context.Context, repo *repository.Repository) error 
 	host, _ := os.Hostname() // It only appears in reports.
 	l.record = metadata.BackupTarget{
 		ID: id, Location: repo.Location, Host: host, Began: time.Now().UTC(), Run: rand.Text(), Running: true,
+		Generation: l.generation,
 	}
 	if err := l.replaceRecords(ctx); err != nil {
 		return err
@@ -177,6 +178,26 @@ func (l *lease) release(ctx context.Context, failure error) {
 		}
 	})
 	_ = l.save(context.WithoutCancel(ctx)) // The lease also ends by itself.
+}
+
+// RecordFailure notes a run that has failed before it had a lease, in the record of earlier runs to its location. It
+// leaves the record of a run with a lease as it is. The caller reports the failure whether or not this works.
+func RecordFailure(ctx context.Context, redis *metadata.Restorer, location string, began time.Time, failure error) {
+	host, _ := os.Hostname()
+	place := metadata.BackupTarget{Location: location, Host: host}.String()
+
+	targets, _ := redis.BackupTargets(ctx)
+	for _, t := range targets {
+		isEarlierRun := !t.Running && t.Began.Before(began)
+		if t.String() != place || !isEarlierRun {
+			continue
+		}
+
+		t.Began = began.UTC()
+		t.Failure = redact.Text(failure.Error())
+		t.Run = rand.Text() // A run that has taken the lease meanwhile keeps it.
+		_, _ = redis.SaveBackupTarget(ctx, t)
+	}
 }
 
 // FindMark returns the record that has a mark, or nil.

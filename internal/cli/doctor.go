@@ -133,7 +133,7 @@ func (f *doctorFlags) print(out io.Writer, findings []doctor.Finding) error {
 		one.Subject, one.Message = redact.Text(one.Subject), redact.Text(one.Message)
 		levels[one.Level]++
 		if i == 0 || one.Check != findings[i-1].Check {
-			fmt.Fprintln(&text, strings.TrimSuffix(one.Area+": "+escape.Line(one.Subject), ": "))
+			fmt.Fprintln(&text, strings.TrimSuffix(one.Heading()+": "+escape.Line(one.Subject), ": "))
 		}
 		fmt.Fprintf(&text, "  %-8s %s\n", one.Level, strings.ReplaceAll(one.Message, "\n", "\n           "))
 		if one.Fix != "" {

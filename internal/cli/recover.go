@@ -76,7 +76,7 @@ func (f *recoverFlags) run(ctx context.Context, e *env) error {
 	if plan == nil || failed {
 		return errors.Join(err, unrepaired(damaged))
 	}
-	out := recovered{Plan: plan, DryRun: f.dryRun, Done: err == nil && !f.dryRun, Damaged: damaged}
+	out := recovered{Plan: plan, RecoveryFile: plan.Backup, DryRun: f.dryRun, Done: err == nil && !f.dryRun, Damaged: damaged}
 	err = errors.Join(err, unrepaired(damaged))
 	if f.json {
 		return errors.Join(err, printJSON(e.out, out))

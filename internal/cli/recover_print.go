@@ -16,6 +16,9 @@ import (
 // recovered is the output of korvet recover.
 type recovered struct {
 	*recovery.Plan
+	// RecoveryFile repeats Plan.Backup under its plain name.
+	RecoveryFile *recovery.Backup `json:"recovery_file"`
+
 	DryRun bool `json:"dry_run"`
 	Done   bool `json:"done"`
 	// Damaged has the tables that need korvet tables repair.

@@ -35,6 +35,7 @@ type Config struct {
 	Login        Login
 	Log          Log
 	Metrics      Metrics
+	Backup       Backup
 	Topics       []TopicPattern // in matching order
 	Declared     Declared
 

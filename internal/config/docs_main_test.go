@@ -28,7 +28,7 @@ var mainSettings = []struct {
 		{"redis.uri", "The address of [your own Redis](../guides/durability.md), in place of the three settings above"},
 		{"storage.remote.path", "The bucket or directory for tables and recovery files, such as `s3://bucket/korvet`"},
 		{"storage.remote.s3.endpoint", "The URL of an S3 server other than Amazon's"},
-		{"storage.remote.backup.encryption-key", "32 or more random characters, without which the recovery file has no " +
+		{"storage.remote.recovery-file.encryption-key", "32 or more random characters, without which the recovery file has no " +
 			"users. It does not encrypt backups."},
 	}},
 	{"Capacity", []mainSetting{

@@ -52,7 +52,8 @@ func (s Sources) ephemeralDefaults(given []entry) []entry {
 	set("korvet.redis.child", "true")
 	set("korvet.redis.data-dir", s.Ephemeral)
 	set("korvet.redis.child-disk-reserve", "0") // a reserve would write a ballast file at each start
-	set("korvet.storage.remote.backup.enabled", "false")
+	set("korvet.storage.remote.recovery-file.enabled", "false")
+	set("korvet.backup.max-age", "0")
 	set("korvet.storage.worker.tick-interval", "1s")
 	set("korvet.broker.rebalance-delay", "0s")
 	set("korvet.broker.group-consumer-assignment-interval-ms", "0")

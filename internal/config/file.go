@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/config/renamed"
 )
 
 // parseFile reads a YAML file with nested or dotted names, and lists. It refuses anchors and duplicate names.
@@ -84,12 +85,13 @@ func (r *fileReader) walk(name string, n *yaml.Node) {
 }
 
 func (r *fileReader) add(name string, n *yaml.Node, text string) {
-	if r.seen[name] {
+	current := renamed.Current(name)
+	if r.seen[current] {
 		r.problem(name, n, "is set twice")
 		return
 	}
-	r.seen[name] = true
-	r.entries = append(r.entries, entry{name: name, shown: name, text: text, origin: r.origin(n)})
+	r.seen[current] = true
+	r.entries = append(r.entries, entry{name: current, shown: name, text: text, origin: r.origin(n)})
 }
 
 func (r *fileReader) problem(name string, n *yaml.Node, message string) {

@@ -38,6 +38,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, overflowSettings()...)
 	rows = append(rows, sharedSettings()...)
 	rows = append(rows, upkeepSettings()...)
+	rows = append(rows, recoveryFileSettings()...)
 	rows = append(rows, backupSettings()...)
 	rows = append(rows, catalogSettings()...)
 	rows = append(rows, remoteKafkaSettings()...)

@@ -1,19 +1,23 @@
 package config
 
-import "time"
+import (
+	"time"
 
-// Backup holds the settings of the backup of the cluster's state.
-type Backup struct {
+	"github.com/korvet-io/korvet/internal/config/renamed"
+)
+
+// RecoveryFile holds the settings of the file in the object store from which korvet recover rebuilds Redis.
+type RecoveryFile struct {
 	Enabled  bool
 	Interval time.Duration
 	Key      string
 }
 
-const minBackupKey = 32
+const minRecoveryKey = 32
 
-func backupSettings() []setting {
-	of := func(c *Config) *Backup { return &c.Storage.Remote.Backup }
-	const group = "korvet.storage.remote.backup."
+func recoveryFileSettings() []setting {
+	of := func(c *Config) *RecoveryFile { return &c.Storage.Remote.RecoveryFile }
+	const group = renamed.RecoveryFile
 	return []setting{
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
 			doc: "Writes topics, settings, ACLs, quotas and committed offsets to the " +
@@ -23,14 +27,14 @@ func backupSettings() []setting {
 			check: between(100, 300_000),
 			doc:   "How often changed offsets are written to the recovery file. Other changes are written within seconds."},
 		{name: group + "encryption-key", field: func(c *Config) any { return &of(c).Key }, secret: true,
-			check: backupKey,
+			check: recoveryKey,
 			doc: "Random text of at least 32 characters that encrypts the users in the recovery file. Without it, " +
 				"that file has no users. It does not encrypt [backups](../guides/backup.md#keeping-it-private)."},
 	}
 }
 
-func backupKey(v any) string {
-	if key, _ := v.(string); key != "" && len(key) < minBackupKey {
+func recoveryKey(v any) string {
+	if key, _ := v.(string); key != "" && len(key) < minRecoveryKey {
 		return "must have at least 32 characters: generate one with openssl rand -base64 32"
 	}
 	return ""

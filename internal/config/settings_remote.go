@@ -38,7 +38,7 @@ type Remote struct {
 	Catalog       Catalog
 	JSON          JSONColumns
 	Upkeep        Upkeep
-	Backup        Backup
+	RecoveryFile  RecoveryFile
 }
 
 // JSONColumns limits the typed columns of JSON values.

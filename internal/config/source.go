@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/renamed"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 )
 
@@ -115,7 +116,7 @@ func parseEnv(env []string) []entry {
 			continue
 		}
 		e := entry{
-			name:  cmp.Or(names[name], listenerSettingOf(name), declaredSettingOf(name)),
+			name:  cmp.Or(names[renamed.Current(name)], listenerSettingOf(name), declaredSettingOf(name)),
 			shown: name, text: text, origin: "environment", env: true,
 		}
 		if m := topicEnv.FindStringSubmatch(name); m != nil {
@@ -161,7 +162,7 @@ func startsWithBool(args []string) bool {
 }
 
 func isBool(name string) bool {
-	row := rowOf(name)
+	row := rowOf(renamed.Current(name))
 	return row != nil && row.def != "" && (row.def == "true" || row.def == "false")
 }
 
@@ -169,7 +170,7 @@ func parseFlags(flags []string) []entry {
 	var entries []entry
 	for _, flag := range flags {
 		name, text, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
-		entries = append(entries, entry{name: name, shown: "--" + name, text: text, origin: originFlag})
+		entries = append(entries, entry{name: renamed.Current(name), shown: "--" + name, text: text, origin: originFlag})
 	}
 	return entries
 }

@@ -30,6 +30,8 @@ type BackupTarget struct {
 	Began    time.Time `json:"began"`             // of the last run
 	Newest   time.Time `json:"newest,omitzero"`   // the time of the newest whole backup
 	Failure  string    `json:"failure,omitempty"` // of the last run
+	// Generation is the installation's during the last run. A later one needs --take-over. Releases up to 0.7.0 omit it.
+	Generation string `json:"generation,omitempty"`
 
 	// Snapshot is the latest time that a run has given its backup. Unlike Newest, it is stored before the manifest.
 	Snapshot time.Time `json:"snapshot,omitzero"`
@@ -47,6 +49,32 @@ func (t BackupTarget) String() string {
 		return dir + " on " + t.Host
 	}
 	return t.Location
+}
+
+// Failed reports whether the last run has ended without a backup.
+func (t BackupTarget) Failed() bool { return !t.Running && t.Newest.Before(t.Began) }
+
+// NewestBackup returns the time of the newest backup in any target, or zero.
+func NewestBackup(targets []BackupTarget) (newest time.Time) {
+	for _, t := range targets {
+		if t.Newest.After(newest) {
+			newest = t.Newest
+		}
+	}
+	return newest
+}
+
+// backupNews is how long a target that is no longer used is reported, if there is a later one.
+const backupNews = 8 * 24 * time.Hour
+
+// TargetsInUse selects the targets that are worth reporting from a result of BackupTargets.
+func TargetsInUse(targets []BackupTarget, now time.Time) (used []BackupTarget) {
+	for i, t := range targets {
+		if i == 0 || t.Running || now.Sub(t.Began) < backupNews {
+			used = append(used, t)
+		}
+	}
+	return used
 }
 
 func decodeBackupTarget(id, value string) (t BackupTarget) {

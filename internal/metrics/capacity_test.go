@@ -40,15 +40,15 @@ func TestScrapeShowsOnlyDisksThatCanBeMeasured(t *testing.T) {
 		`free_bytes{directory="data"} 30`, `reserve_bytes{directory="data"} 10`, `size_bytes{directory="data"} 80`)
 }
 
-func TestBackupThatNeverSucceededDiffersFromNoBackup(t *testing.T) {
-	const name = "korvet_backup_last_success_timestamp_seconds "
+func TestRecoveryFileThatWasNeverWrittenDiffersFromNone(t *testing.T) {
+	const name = "korvet_recovery_file_last_success_timestamp_seconds "
 	m := New(full())
 	expectSeries(t, m, name)
 
-	m.Backup.BackupEnabled()
+	m.RecoveryFile.Enabled()
 	expectSeries(t, m, name, "0")
 
-	m.Backup.BackupCurrent(time.Unix(1234, 0))
+	m.RecoveryFile.Current(time.Unix(1234, 0))
 	expectSeries(t, m, name, "1234")
 }
 

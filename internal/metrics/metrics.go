@@ -35,6 +35,9 @@ type Options struct {
 	Waiting func() int
 	// Peers describes the replicated cluster of which this process is a member. If nil, its metrics are omitted.
 	Peers func() Peers
+	// Backups describes the installation's backups, or returns nil if they are not known. If nil, their metrics are
+	// omitted.
+	Backups func() *Backups
 }
 
 // Metrics builds and holds the parts. The methods of all parts are safe for concurrent use, and those that record a
@@ -66,7 +69,7 @@ type Metrics struct {
 	Upkeep       *Upkeep
 	Compaction   *Compaction
 	L0Collection *L0Collection
-	Backup       *Backup
+	RecoveryFile *RecoveryFile
 
 	Catalog *Catalog
 	Live    *Live
@@ -115,7 +118,7 @@ func New(o Options) *Metrics {
 		Upkeep:       upkeep,
 		Compaction:   newCompaction(r),
 		L0Collection: newL0Collection(r),
-		Backup:       newBackup(r),
+		RecoveryFile: newRecoveryFile(r),
 
 		Catalog: newCatalog(r),
 		Live:    newLive(r),
@@ -142,6 +145,9 @@ func addSnapshots(r *registry, o Options) {
 	}
 	if o.Peers != nil {
 		addPeers(r, o.Peers)
+	}
+	if o.Backups != nil {
+		addBackups(r, o.Backups)
 	}
 }
 

@@ -35,6 +35,7 @@ func full() Options {
 		RedisUp:     func() bool { return true },
 		RedisMemory: func() []RedisMemory { return nil },
 		Peers:       func() Peers { return Peers{} },
+		Backups:     func() *Backups { return nil },
 	}
 }
 

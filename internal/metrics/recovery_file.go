@@ -6,41 +6,48 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Backup describes the backups of the cluster's state that this process writes.
-type Backup struct {
+// RecoveryFile describes the recovery files that this process writes.
+type RecoveryFile struct {
 	writes               prometheus.Counter
 	bytes, last, failing prometheus.Gauge
-	success              *prometheus.GaugeVec // has no series unless backups are enabled
+	success              *prometheus.GaugeVec // has no series unless the file is enabled
 }
 
-func newBackup(r *registry) *Backup {
-	gauge := func(name, help string) prometheus.Gauge { return r.gauge(name, help).WithLabelValues() }
-	return &Backup{
-		writes: r.counter("korvet_backup_writes_total", "Recovery files that this process has written.").WithLabelValues(),
-		bytes:  gauge("korvet_backup_size_bytes", "Size of the last recovery file that this process wrote."),
-		last: gauge("korvet_backup_last_write_timestamp_seconds",
-			"When this process last wrote a recovery file. An idle cluster writes none."),
-		failing: gauge("korvet_backup_failing", "1 while this process should write the recovery file and cannot."),
-		success: r.gauge("korvet_backup_last_success_timestamp_seconds",
+func newRecoveryFile(r *registry) *RecoveryFile {
+	names := rename{current: "korvet_recovery_file_", former: "korvet_backup_"}
+	gauge := func(name, help string) *prometheus.GaugeVec {
+		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, nil)
+		r.registerRenamed(names, definition{name: name, kind: "gauge", help: help}, v)
+		return v
+	}
+
+	writes := definition{name: "writes_total", kind: "counter", help: "Recovery files that this process has written."}
+	f := &RecoveryFile{
+		writes: prometheus.NewCounter(prometheus.CounterOpts{Name: writes.name, Help: writes.help}),
+		bytes:  gauge("size_bytes", "Size of the last recovery file that this process wrote.").WithLabelValues(),
+		last: gauge("last_write_timestamp_seconds",
+			"When this process last wrote a recovery file. An idle cluster writes none.").WithLabelValues(),
+		failing: gauge("failing", "1 while this process should write the recovery file and cannot.").WithLabelValues(),
+		success: gauge("last_success_timestamp_seconds",
 			"When this process last wrote the recovery file or found it up to date, or 0. Every storage worker that has "+
 				"the file enabled reports it, but only one writes, so aggregate it with max."),
 	}
+	r.registerRenamed(names, writes, f.writes)
+	return f
 }
 
-// BackupEnabled records that some process of the cluster should write backups.
-func (b *Backup) BackupEnabled() { b.success.WithLabelValues().Set(0) }
+// Enabled records that some process of the cluster should write the file.
+func (f *RecoveryFile) Enabled() { f.success.WithLabelValues().Set(0) }
 
-// BackupCurrent records when the backup was up to date.
-func (b *Backup) BackupCurrent(at time.Time) {
-	b.success.WithLabelValues().Set(float64(at.Unix()))
+// Current records when the file was up to date.
+func (f *RecoveryFile) Current(at time.Time) { f.success.WithLabelValues().Set(float64(at.Unix())) }
+
+// Written records a new file.
+func (f *RecoveryFile) Written(bytes int) {
+	f.writes.Inc()
+	f.bytes.Set(float64(bytes))
+	f.last.SetToCurrentTime()
 }
 
-// BackupWritten records a new backup.
-func (b *Backup) BackupWritten(bytes int) {
-	b.writes.Inc()
-	b.bytes.Set(float64(bytes))
-	b.last.SetToCurrentTime()
-}
-
-// BackupFailing records whether the backup keeps failing.
-func (b *Backup) BackupFailing(failing bool) { b.failing.Set(number(failing)) }
+// Failing records whether writing the file keeps failing.
+func (f *RecoveryFile) Failing(failing bool) { f.failing.Set(number(failing)) }

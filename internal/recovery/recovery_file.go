@@ -12,7 +12,7 @@ import (
 )
 
 // staleAfter is how much newer than a backup a copied record must be to prove that the backup had stopped. It is
-// twice the longest korvet.storage.remote.backup.interval.
+// twice the longest korvet.storage.remote.recovery-file.interval.
 const staleAfter = 10 * time.Minute
 
 // Backup describes the backup that a plan uses.
@@ -93,7 +93,7 @@ func (p *Plan) planHashes(ctx context.Context, s Source, redis recoveryfile.Redi
 			p.notRestored("the recovery file's %s, which only a newer version of korvet can restore", name)
 		}
 	}
-	const setting = "korvet.storage.remote.backup.encryption-key"
+	const setting = "korvet.storage.remote.recovery-file.encryption-key"
 	switch users, err := p.state.OpenUsers(s.Key); {
 	case errors.Is(err, recoveryfile.ErrWrongKey):
 		p.notRestored("users: %s is missing or wrong. Correct it, and repeat with --recovery-file %s",

@@ -67,7 +67,7 @@ func (a *attempt) restoreHash(ctx context.Context, name string) error {
 	switch {
 	case unavailable && later:
 		a.note("repeat the latest changes with 'korvet users', and give all brokers and workers the same "+
-			"korvet.storage.remote.backup.encryption-key", "the latest changes to users are lost")
+			"korvet.storage.remote.recovery-file.encryption-key", "the latest changes to users are lost")
 	case unavailable:
 	case later:
 		if err := redis.ReplaceHash(ctx, name, have, revision, saved, savedRevision); err != nil {

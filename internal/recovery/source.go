@@ -6,10 +6,10 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
-// NewSource describes an open store, with the settings for its backup.
+// NewSource describes an open store, with the settings for its recovery file.
 func NewSource(c *config.Config, settings remote.Settings, store objstore.Store) Source {
-	backup := &c.Storage.Remote.Backup
-	return Source{Settings: settings, Store: store, IgnoreBackups: !backup.Enabled, Key: backup.Key}
+	file := &c.Storage.Remote.RecoveryFile
+	return Source{Settings: settings, Store: store, IgnoreBackups: !file.Enabled, Key: file.Key}
 }
 
 // EvidenceSource is where to look for signs that Redis has lost data. The tier in the data directory was not asked for,

@@ -136,7 +136,7 @@ func TestDiskAlertComesBeforeProducersAreSlowedDown(t *testing.T) {
 			p.expectNone("korvet_broker_produce_throttled_seconds_total > 0")
 
 			free()
-			p.await("absent(ALERTS)")
+			p.await("absent(" + alertsOfTheBroker + ")")
 		})
 	}
 }

@@ -15,8 +15,8 @@ const (
 	tiered   = "remote.storage.enable=true"
 	shortLag = "remote.storage.iceberg.target.lag.ms=2000"
 
-	backupSucceeded = "korvet_backup_last_success_timestamp_seconds > 0"
-	backupAlert     = `ALERTS{alertname="KorvetBackupFailing"}`
+	recoveryFileWritten = "korvet_recovery_file_last_success_timestamp_seconds > 0"
+	recoveryFileAlert   = `ALERTS{alertname="KorvetRecoveryFileFailing"}`
 )
 
 // timestamp is a hook that gives each produced record a time.
@@ -28,8 +28,8 @@ func TestHealthyBrokerRaisesNoAlertWhileARecordAwaitsItsCopy(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{Own: true, DataDir: harness.NewDisk(t, 1<<30).DataDir()})
 	p := startPrometheus(t, b)
-	p.await(backupSucceeded)
-	p.await("absent(ALERTS)")
+	p.await(recoveryFileWritten)
+	p.await("absent(" + alertsOfTheBroker + ")")
 	healthySince := time.Now()
 
 	newTopic(t, b, "plain").Produce(t, 1)
@@ -38,10 +38,10 @@ func TestHealthyBrokerRaisesNoAlertWhileARecordAwaitsItsCopy(t *testing.T) {
 	p.await(`korvet_storage_uncopied_age_seconds{topic="events"} == 0`)
 
 	p.expectNone("korvet_storage_archive_segments_total == 0")
-	p.expectNone(fmt.Sprintf("count_over_time(ALERTS[%ds])", time.Since(healthySince)/time.Second-1))
+	p.expectNone(fmt.Sprintf("count_over_time(%s[%ds])", alertsOfTheBroker, time.Since(healthySince)/time.Second-1))
 }
 
-func TestBrokenStoreRaisesAlertsForRecordsAndBackup(t *testing.T) {
+func TestBrokenStoreRaisesAlertsForRecordsAndRecoveryFile(t *testing.T) {
 	t.Parallel()
 	for name, breakStore := range map[string]func(*harness.Disk) (end func()){
 		"hanging": (*harness.Disk).Hang,
@@ -53,18 +53,18 @@ func TestBrokenStoreRaisesAlertsForRecordsAndBackup(t *testing.T) {
 			b := harness.Start(t, withTablesIn(disk.DataDir()))
 			events := newTopic(t, b, "events", tiered, shortLag)
 			p := startPrometheus(t, b)
-			p.await(backupSucceeded)
-			p.await("absent(ALERTS)")
+			p.await(recoveryFileWritten)
+			p.await("absent(" + alertsOfTheBroker + ")")
 
 			repair := breakStore(disk)
 			events.Produce(t, 1)
 			newTopic(t, b, "not-backed-up")
-			p.await(backupAlert)
+			p.await(recoveryFileAlert)
 			p.await(`ALERTS{alertname="KorvetRecordsNotCopied", topic="events"}`)
 			expectWritable(t, b, events)
 
 			repair()
-			p.await(`absent(ALERTS{alertname=~"KorvetRecordsNotCopied|KorvetBackupFailing"})`)
+			p.await(`absent(ALERTS{alertname=~"KorvetRecordsNotCopied|KorvetRecoveryFileFailing"})`)
 		})
 	}
 }
@@ -111,7 +111,7 @@ func TestRestartDoesNotHideAFailingStore(t *testing.T) {
 	topics := []*harness.Job{
 		newTopic(t, b, "events", tiered, shortLag), newTopic(t, b, "keys", tiered, shortLag, "cleanup.policy=compact"),
 	}
-	redistest.Eventually(t, "a backup", func() bool { return b.Metric("korvet_backup_writes_total") > 0 })
+	redistest.Eventually(t, "a recovery file", func() bool { return b.Metric("korvet_recovery_file_writes_total") > 0 })
 
 	repair := disk.Fill(0)
 	for _, topic := range topics {
@@ -122,29 +122,29 @@ func TestRestartDoesNotHideAFailingStore(t *testing.T) {
 
 	p := startPrometheus(t, b)
 	p.await("count(korvet_storage_uncopied_overdue_seconds > 10) == 2")
-	p.await(backupAlert)
+	p.await(recoveryFileAlert)
 
 	repair()
-	p.await("count(korvet_storage_uncopied_age_seconds == 0) == 2 unless on () " + backupAlert)
+	p.await("count(korvet_storage_uncopied_age_seconds == 0) == 2 unless on () " + recoveryFileAlert)
 }
 
-func TestBackupThatNoWorkerWritesRaisesAnAlert(t *testing.T) {
+func TestRecoveryFileThatNoWorkerWritesRaisesAnAlert(t *testing.T) {
 	t.Parallel()
 	cluster := harness.StartProduction(t, harness.Profile{
-		Brokers: 2, FileTier: true, Args: []string{"--korvet.storage.remote.backup.enabled=false"},
+		Brokers: 2, FileTier: true, Args: []string{"--korvet.storage.remote.recovery-file.enabled=false"},
 	})
 	second := cluster.Brokers[1]
 	p := startPrometheus(t, cluster.Brokers...)
-	p.expectNone(backupAlert)
+	p.expectNone(recoveryFileAlert)
 
 	// The first broker keeps the bucket whose worker should write the backup.
 	second.Stop()
 	p.await("korvet_storage_worker_buckets == 64")
-	second.AddArgs("--korvet.storage.remote.backup.enabled=true")
+	second.AddArgs("--korvet.storage.remote.recovery-file.enabled=true")
 	second.Restart()
-	p.await("count(korvet_storage_worker_buckets == 32) == 2 and on () " + backupAlert)
-	p.expectNone("korvet_backup_failing == 1 or " + backupSucceeded)
+	p.await("count(korvet_storage_worker_buckets == 32) == 2 and on () " + recoveryFileAlert)
+	p.expectNone("korvet_recovery_file_failing == 1 or " + recoveryFileWritten)
 
 	cluster.Brokers[0].Stop()
-	p.await("absent(" + backupAlert + ")")
+	p.await("absent(" + recoveryFileAlert + ")")
 }

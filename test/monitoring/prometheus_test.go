@@ -21,6 +21,9 @@ import (
 // patience exceeds the longest threshold that a test waits for.
 const patience = 5 * time.Minute
 
+// alertsOfTheBroker leaves out the alert that every installation has until its first backup.
+const alertsOfTheBroker = `ALERTS{alertname!="KorvetBackupMissing"}`
+
 // prometheus is a server with the shipped rules. It ends with the test.
 type prometheus struct {
 	t       *testing.T

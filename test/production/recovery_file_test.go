@@ -15,7 +15,7 @@ func TestUsersAndACLsAreRecoveredWithTheEncryptionKey(t *testing.T) {
 	parallelUnlessShort(t)
 	settings := []string{
 		"--korvet.storage.remote.path=file://" + t.TempDir(),
-		"--korvet.storage.remote.backup.encryption-key=" + strings.Repeat("k", 32),
+		"--korvet.storage.remote.recovery-file.encryption-key=" + strings.Repeat("k", 32),
 	}
 	redis := redistest.Start(t)
 	harness.CreateUser(t, redis, "admin", "first secret")
@@ -45,7 +45,7 @@ func TestUsersAndACLsAreRecoveredWithTheEncryptionKey(t *testing.T) {
 	}
 }
 
-func TestDoctorReportsTheBackup(t *testing.T) {
+func TestDoctorReportsTheRecoveryFile(t *testing.T) {
 	p := startTopology(t, harness.Profile{})
 	numberedJob(p.Seeds(), "events", 1).Create(t)
 	expect := func(want string, args ...string) {
@@ -56,7 +56,9 @@ func TestDoctorReportsTheBackup(t *testing.T) {
 		})
 	}
 	expect("the recovery file was last written")
+	expect("recovery-file: ")
+	expect(`"area": "backup"`, "--json")
 	harness.CreateUser(t, p.Redis, "admin", "secret")
 	expect("users are not in the recovery file")
-	expect("the recovery file is off", "--korvet.storage.remote.backup.enabled=false")
+	expect("the recovery file is off", "--korvet.storage.remote.recovery-file.enabled=false")
 }

@@ -33,6 +33,31 @@ func CreateBackup(
 	if err := checkBackupSource(c); err != nil {
 		return nil, err
 	}
+
+	began := time.Now()
+	created, err := createBackup(ctx, c, values, to, o)
+	if err != nil {
+		recordFailure(ctx, c, repository.At(to.Path).Location, began, err)
+	}
+	return created, err
+}
+
+// recordFailure lets korvet doctor and the metrics show a run that could not even open the store or its location.
+func recordFailure(ctx context.Context, c *config.Config, location string, began time.Time, failure error) {
+	s, err := OpenRedis(c)
+	if err != nil {
+		return
+	}
+	defer s.Close()
+
+	ctx, cancel := context.WithTimeout(ctx, c.Redis.Timeout)
+	defer cancel()
+	backup.RecordFailure(ctx, s.Metadata(""), location, began, failure)
+}
+
+func createBackup(
+	ctx context.Context, c *config.Config, values []config.Value, to *config.Remote, o backup.CreateOptions,
+) (*backup.Created, error) {
 	if err := checkBackupTarget(c, to, o.Warn); err != nil {
 		return nil, err
 	}
@@ -74,16 +99,11 @@ func (s *Storage) backupRedis() backup.Redis {
 
 // checkOneRedis fails unless one snapshot of Redis and the store's files are all of an installation.
 func checkOneRedis(c *config.Config) error {
-	same, err := backend.SameRedis(c)
-	switch {
-	case err != nil:
-		return err
-	case c.Redis.Cluster || !same:
-		return errors.New("a Redis Cluster, or a second Redis for records, has no snapshot of one moment: " + otherWays)
-	case c.Storage.Remote.Catalog.Type != "korvet":
-		return errors.New("an external catalog owns the tables' versions and locations: " + otherWays)
+	obstacle, err := backend.BackupObstacle(c)
+	if obstacle != "" {
+		return errors.New(obstacle + ": " + otherWays)
 	}
-	return nil
+	return err
 }
 
 func checkBackupSource(c *config.Config) error {

@@ -18,6 +18,17 @@ type Check struct {
 	Subject string `json:"subject"` // an address or a path; may be empty
 }
 
+// recoveryFileArea keeps the name by which scripts select it in JSON.
+const recoveryFileArea = "backup"
+
+// Heading returns the area as people read it.
+func (c Check) Heading() string {
+	if c.Area == recoveryFileArea {
+		return "recovery-file"
+	}
+	return c.Area
+}
+
 // Finding is one result of a check.
 type Finding struct {
 	Check

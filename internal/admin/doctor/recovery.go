@@ -17,8 +17,8 @@ import (
 	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 )
 
-// backupLag is the age at which a topic must be in the backup.
-const backupLag = time.Minute
+// recoveryFileLag is the age at which a topic must be in the recovery file.
+const recoveryFileLag = time.Minute
 
 // recovery checks whether Redis has lost data, and whether it could be recovered.
 func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
@@ -45,7 +45,7 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 		return []Finding{check.Fail("the store lacks this cluster's data", recoveryfile.MissingLabelFix(label))}
 	}
 	findings := slices.Concat(d.strandedTables(ctx, s), d.rewound(ctx, s, found), unfinishedMove(ctx, s))
-	return append(findings, d.backupState(ctx, s, found))
+	return append(findings, d.recoveryFile(ctx, s, found))
 }
 
 // ignoredSnapshot says where an empty Redis may still have its data.
@@ -115,7 +115,7 @@ func (d diagnosis) strandedTables(ctx context.Context, s *direct.Storage) (findi
 // rewindReportAge is how long the notes about a rewind of Redis are shown.
 const rewindReportAge = 7 * 24 * time.Hour
 
-// rewound reports a Redis that is older than the backup, and what the last catch-up left to the operator.
+// rewound reports a Redis that is older than the recovery file, and what the last catch-up left to the operator.
 func (d diagnosis) rewound(ctx context.Context, s *direct.Storage, found *metadata.StoredState) (findings []Finding) {
 	check := Check{Area: "recovery"}
 	redis := recoveryfile.Redis{Client: s.Redis, Namespace: d.Namespace}
@@ -126,11 +126,11 @@ func (d diagnosis) rewound(ctx context.Context, s *direct.Storage, found *metada
 			findings = append(findings, check.Warn(prefix+note.Problem, note.Fix))
 		}
 	}
-	if !d.Storage.Remote.Backup.Enabled {
+	if !d.Storage.Remote.RecoveryFile.Enabled {
 		return findings
 	}
 	newest, err := s.RecoverySource().Archive().Newest(ctx, found.ClusterID)
-	if err != nil || newest.State == nil || newest.Generation != found.Generation { // backupState reports the error
+	if err != nil || newest.State == nil || newest.Generation != found.Generation { // recoveryFile reports the error
 		return findings
 	}
 	if progress, err := redis.Progress(ctx); err == nil && progress.Number < newest.Number {
@@ -142,12 +142,12 @@ func (d diagnosis) rewound(ctx context.Context, s *direct.Storage, found *metada
 
 const storeFirst = "resolve the findings about the store first, or raise --timeout"
 
-func (d diagnosis) backupState(ctx context.Context, s *direct.Storage, found *metadata.StoredState) Finding {
+func (d diagnosis) recoveryFile(ctx context.Context, s *direct.Storage, found *metadata.StoredState) Finding {
 	archive := s.RecoverySource().Archive()
-	check := Check{Area: "backup", Subject: archive.Location()}
-	if !d.Storage.Remote.Backup.Enabled {
+	check := Check{Area: recoveryFileArea, Subject: archive.Location()}
+	if !d.Storage.Remote.RecoveryFile.Enabled {
 		return check.Warn("the recovery file is off: untiered topics, groups, settings and ACLs would be lost with Redis",
-			"set korvet.storage.remote.backup.enabled=true")
+			"set korvet.storage.remote.recovery-file.enabled=true")
 	}
 	progress, err := recoveryfile.Redis{Client: s.Redis, Namespace: d.Namespace}.Progress(ctx)
 	if progress.Failure != "" {
@@ -168,12 +168,12 @@ func (d diagnosis) backupState(ctx context.Context, s *direct.Storage, found *me
 	case newest.State == nil:
 		return check.Pass("no recovery file has been written yet")
 	case newest.HasUsers && len(newest.SealedUsers) == 0:
-		return check.Warn("users are not in the recovery file", "set korvet.storage.remote.backup.encryption-key")
+		return check.Warn("users are not in the recovery file", "set korvet.storage.remote.recovery-file.encryption-key")
 	}
 	return check.Pass(fmt.Sprintf("the recovery file was last written %v ago", time.Since(newest.Time).Round(time.Second)))
 }
 
-// missingTopic names a topic that should be in a backup and is not. state may be nil.
+// missingTopic names a topic that should be in a recovery file and is not. state may be nil.
 func missingTopic(found *metadata.StoredState, state *recoveryfile.State) string {
 	saved := map[string]bool{}
 	if state != nil {
@@ -183,7 +183,7 @@ func missingTopic(found *metadata.StoredState, state *recoveryfile.State) string
 	}
 	var missing []string
 	for name, t := range found.Topics {
-		if !t.Internal() && !saved[t.ID.String()] && time.Since(time.UnixMilli(t.CreatedMs)) > backupLag {
+		if !t.Internal() && !saved[t.ID.String()] && time.Since(time.UnixMilli(t.CreatedMs)) > recoveryFileLag {
 			missing = append(missing, name)
 		}
 	}

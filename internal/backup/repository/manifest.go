@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config/renamed"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/tiermove"
 )
@@ -147,6 +148,12 @@ func decodeManifest(encoded []byte) (*Manifest, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", ErrDamaged, err)
 	}
+
+	settings := map[string]string{}
+	for name, text := range m.Settings {
+		settings[renamed.Current(name)] = text
+	}
+	m.Settings = settings
 	return m, nil
 }
 

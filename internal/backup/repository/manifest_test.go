@@ -64,3 +64,12 @@ func TestIDsRiseAfterTheClockWasSetBack(t *testing.T) {
 		t.Errorf("the next id is %s", got)
 	}
 }
+
+func TestTheSettingsOfAnEarlierReleaseGetTheirCurrentNames(t *testing.T) {
+	const settings = `{"settings": {"korvet.storage.remote.backup.interval": "5s"}, `
+	m, err := decodeManifest(gzipped(settings + manifestWith("appendonly.aof", "t/a")[1:]))
+	must(t, err)
+	if len(m.Settings) != 1 || m.Settings["korvet.storage.remote.recovery-file.interval"] != "5s" {
+		t.Errorf("the settings are %v", m.Settings)
+	}
+}

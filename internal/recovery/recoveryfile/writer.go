@@ -45,10 +45,10 @@ type Settings struct {
 
 // Observer receives a Writer's metrics.
 type Observer interface {
-	BackupWritten(bytes int)
-	BackupFailing(failing bool)
-	// BackupCurrent reports that a backup was written, or that nothing had changed.
-	BackupCurrent(at time.Time)
+	Written(bytes int)
+	Failing(failing bool)
+	// Current reports that a file was written, or that nothing had changed.
+	Current(at time.Time)
 }
 
 // Writer backs a cluster's state up whenever it changes. Its methods are safe for concurrent use.
@@ -98,7 +98,7 @@ func (w *Writer) Run(ctx context.Context, leads func() bool) {
 		if !leads() {
 			w.state, w.stored = nil, nil
 			w.failures = 0
-			w.observer.BackupFailing(false)
+			w.observer.Failing(false)
 		} else if now := time.Now(); !now.Before(w.notBefore) {
 			w.report(ctx, w.round(ctx, now, false))
 		}
@@ -207,7 +207,7 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	w.observer.BackupWritten(size)
+	w.observer.Written(size)
 	w.notBefore = time.Now().Add(min(4*time.Since(now), maxPause))
 	known.reserved, known.digest = s.Number, sum
 	known.versions = slices.Insert(known.versions, 0, version{clusterID: w.ClusterID, number: s.Number})
@@ -278,8 +278,8 @@ func (w *Writer) report(ctx context.Context, err error) {
 			w.log.Info("writing the recovery file works again")
 		}
 		w.failures = 0
-		w.observer.BackupFailing(false)
-		w.observer.BackupCurrent(time.Now())
+		w.observer.Failing(false)
+		w.observer.Current(time.Now())
 		if w.failureNoted {
 			err := w.sources.Redis.setFailure(ctx, w.Generation, "")
 			w.failureNoted = err != nil
@@ -291,7 +291,7 @@ func (w *Writer) report(ctx context.Context, err error) {
 	if w.failures == 1 {
 		return
 	}
-	w.observer.BackupFailing(true)
+	w.observer.Failing(true)
 	if w.mayLog() {
 		w.log.Warn("the recovery file cannot be written: changes since the last one would be lost with Redis", "error", err)
 	}

@@ -43,9 +43,9 @@ type rig struct {
 func (r *rig) All() []*metadata.Topic              { return r.topics }
 func (r *rig) RefreshTopics(context.Context) error { return nil }
 func (r *rig) ConfigsRevision() string             { return "" }
-func (r *rig) BackupWritten(int)                   { r.writes++ }
-func (r *rig) BackupCurrent(time.Time)             { r.successes++ }
-func (r *rig) BackupFailing(failing bool)          { r.failing = failing }
+func (r *rig) Written(int)                         { r.writes++ }
+func (r *rig) Current(time.Time)                   { r.successes++ }
+func (r *rig) Failing(failing bool)                { r.failing = failing }
 
 func newRig(t *testing.T, topics int) *rig {
 	t.Parallel()

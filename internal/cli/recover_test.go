@@ -177,6 +177,12 @@ func TestEverythingThatWasTieredComesBackAfterRedisWasLost(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &plan); code != 0 || err != nil || plan.Done || len(plan.Topics) != 1 || plan.Topics[0].Logs[0].End != 700 {
 		t.Fatalf("exit %d, %v: %s%s", code, err, out, stderr)
 	}
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal([]byte(out), &fields)
+	if file := string(fields["recovery_file"]); file == "" || file != string(fields["backup"]) {
+		t.Errorf("the recovery file is not under both its names: %s", out)
+	}
+
 	for _, flag := range []string{"--recovery-file", "--backup"} {
 		code, _, stderr := w.korvet("recover", "--dry-run", flag, "missing")
 		if code != exitError || !strings.Contains(stderr, "read recovery file missing") {

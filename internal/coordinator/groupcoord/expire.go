@@ -95,11 +95,24 @@ func (e *entry) expired(now time.Time, image group.Image) []TopicPartition {
 		if committing[p] || len(e.pending[p]) > 0 { // the removal would follow the commit and delete the new offset
 			continue
 		}
-		if t, ok := image.Topic(p.Topic); !ok || t.ID != o.TopicID || e.retentionExpired(o, d, now) {
+		if topicDeleted(o, image, now) || e.retentionExpired(o, d, now) {
 			removed = append(removed, p)
 		}
 	}
 	return removed
+}
+
+// restoreGrace is how long a commit may precede its topic. A restore writes the commits first, so that no consumer
+// finds the topic without them.
+const restoreGrace = 5 * time.Minute
+
+// topicDeleted reports whether the topic that an offset was committed for is gone for good.
+func topicDeleted(o Offset, image group.Image, now time.Time) bool {
+	t, exists := image.Topic(o.Topic)
+	if exists {
+		return t.ID != o.TopicID
+	}
+	return now.Sub(time.UnixMilli(o.CommitMs)) >= restoreGrace
 }
 
 // committing returns the partitions with a commit that is not stored yet.

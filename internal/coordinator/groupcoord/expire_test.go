@@ -108,9 +108,26 @@ func TestOffsetsOfDeletedTopicsExpire(t *testing.T) {
 	}
 }
 
+func TestARecentCommitWaitsForItsTopic(t *testing.T) {
+	w := newFixture(t, 1)
+	must(t, commit(w.current(), "g", nonMember, offset(0, 1)))
+	w.setTopics()
+	expire(w)
+	if got, err := committed(w.current(), "g", 0); got != 1 {
+		t.Errorf("got %d, %v, want 1", got, err)
+	}
+
+	w.clock.forward(restoreGrace)
+	expire(w)
+	if got, _ := committed(w.current(), "g", 0); got != -1 {
+		t.Errorf("offset %d of a deleted topic", got)
+	}
+}
+
 func TestOffsetsDoNotExpireByOutdatedTopics(t *testing.T) {
 	w := newFixture(t, 1)
 	must(t, commit(w.current(), "g", nonMember, offset(0, 1)))
+	w.clock.forward(restoreGrace)
 	w.setTopics()
 	w.refreshErr = metadata.ErrUnavailable
 	expire(w)

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/tiermove"
@@ -61,14 +62,34 @@ func (r *Restoration) ExtractRedis(ctx context.Context, dir string) error {
 	})
 }
 
-// AdoptRedis checks a server that has loaded those files, and separates it from the original.
-func (r *Restoration) AdoptRedis(ctx context.Context, redis Redis) error {
+// CheckRedis fails unless a server has loaded those files up to the backup's moment.
+func (r *Restoration) CheckRedis(ctx context.Context, redis Redis) error {
+	_, err := r.findMark(ctx, redis)
+	return err
+}
+
+func (r *Restoration) findMark(ctx context.Context, redis Redis) (*metadata.BackupTarget, error) {
 	target, err := FindMark(ctx, redis.Metadata, r.Manifest.Mark)
+	if err == nil && target == nil {
+		err = errors.New("redis has not loaded the whole snapshot")
+	}
+	return target, err
+}
+
+// ViewTier shows the store as it was at the moment of the snapshot. CheckRedis or AdoptRedis must have succeeded.
+func (r *Restoration) ViewTier(ctx context.Context, redis Redis) (*repository.View, error) {
+	logs, err := redis.readLogs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r.Repository.View(r.Manifest.Folder, filesFor(r.Manifest, logs)), nil
+}
+
+// AdoptRedis checks a server that has loaded the snapshot, and separates it from the original.
+func (r *Restoration) AdoptRedis(ctx context.Context, redis Redis) error {
+	target, err := r.findMark(ctx, redis)
 	if err != nil {
 		return err
-	}
-	if target == nil {
-		return errors.New("redis has not loaded the whole snapshot")
 	}
 
 	// The snapshot shows its own backup as still running.
@@ -93,11 +114,10 @@ func (r *Restoration) RestoreTier(ctx context.Context, redis Redis) (skipped []s
 	if r.Manifest.Folder == "" {
 		return nil, nil
 	}
-	logs, err := redis.readLogs(ctx)
+	view, err := r.ViewTier(ctx, redis)
 	if err != nil {
 		return nil, err
 	}
-	view := r.Repository.View(r.Manifest.Folder, filesFor(r.Manifest, logs))
 
 	tier := r.newImport()
 	tier.Source.Store = view
@@ -111,13 +131,18 @@ func (r *Restoration) RestoreTier(ctx context.Context, redis Redis) (skipped []s
 	}
 
 	skipped, err = tier.Run(ctx)
-	if errors.Is(err, tiermove.ErrMissing) || errors.Is(err, repository.ErrDamaged) {
-		return nil, fmt.Errorf("the backup is damaged: %w; see 'A damaged backup' in docs/guides/backup.md", err)
-	}
 	if err != nil {
-		return nil, err
+		return nil, ExplainDamage(err)
 	}
 	return skipped, tier.Redirect(ctx, redis.Metadata)
+}
+
+// ExplainDamage adds advice to the error of a file that a backup lacks, or has with other content.
+func ExplainDamage(err error) error {
+	if errors.Is(err, tiermove.ErrMissing) || errors.Is(err, repository.ErrDamaged) {
+		return fmt.Errorf("the backup is damaged: %w; see 'A damaged backup' in docs/guides/backup.md", err)
+	}
+	return err
 }
 
 // filesFor returns a backup's files with one metadata file for each table that Redis knows, and none for the others.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/backup/topicrestore"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/util/shellword"
@@ -26,24 +27,34 @@ type restoreFlags struct {
 	backupFlags
 	id, dataDir string
 	skipDamaged bool
+	topic       topicRestoreFlags
 }
 
 func newBackupRestore(e *env) *cobra.Command {
 	var f restoreFlags
 	cmd := f.subcommand(&cobra.Command{
 		Use:   "restore LOCATION",
-		Short: "Make a new installation from a backup",
+		Short: "Make a new installation from a backup, or bring one topic back",
 		Long: `Restore a backup to a data directory that has no data. The tables go to korvet.storage.remote.path, which must be
 empty, or else into the data directory. The original may go on running. If the command fails, repeat it.
 
-Run it as the new broker's user, with its settings, before its first start.`,
+Run it as the new broker's user, with its settings, before its first start.
+
+With --topic, restore one topic into the running cluster instead, with its offsets, table, settings, schemas and the
+commits of its groups. Run that as a broker's user, with its settings. It loads the backup's Redis data into a temporary
+server, with files in TMPDIR.`,
 		Example: `  korvet backup restore /mnt/backups --data-dir /srv/korvet
-  korvet backup restore s3://backups/korvet --config korvet.yml --id 20270102T030000Z`,
+  korvet backup restore s3://backups/korvet --config korvet.yml --id 20270102T030000Z
+  korvet backup restore /mnt/backups --topic orders --as orders-restored`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("data-dir") && f.dataDir == "" {
 				return usageError{errors.New("--data-dir is empty")}
 			}
-			return f.restore(cmd.Context(), e)
+			topic, err := f.topic.options(e, cmd.Flags())
+			if err != nil {
+				return usageError{err}
+			}
+			return f.restore(cmd.Context(), e, topic)
 		},
 	})
 
@@ -51,10 +62,12 @@ Run it as the new broker's user, with its settings, before its first start.`,
 	flags.StringVar(&f.id, "id", "", backupIDHelp)
 	flags.StringVar(&f.dataDir, "data-dir", "", "the new data `directory` (default korvet.redis.data-dir)")
 	flags.BoolVar(&f.skipDamaged, "skip-damaged", false, "leave out damaged data files, and lose their records")
+	f.topic.define(flags)
 	return cmd
 }
 
-func (f *restoreFlags) restore(ctx context.Context, e *env) error {
+// restore restores one topic, or if that is nil the whole backup.
+func (f *restoreFlags) restore(ctx context.Context, e *env, topic *topicrestore.Options) error {
 	if f.dataDir != "" {
 		e.settings = append(e.settings, "--korvet.redis.data-dir="+f.dataDir)
 	}
@@ -70,6 +83,13 @@ func (f *restoreFlags) restore(ctx context.Context, e *env) error {
 	progress, stop := f.showProgress(ctx, e)
 	defer stop()
 	steps := &backup.Restoration{Repository: repo, Manifest: m, SkipDamaged: f.skipDamaged, Progress: progress}
+	if topic != nil {
+		return f.restoreTopic(ctx, e, c, steps, *topic)
+	}
+	return f.restoreAll(ctx, e, c, steps)
+}
+
+func (f *restoreFlags) restoreAll(ctx context.Context, e *env, c *config.Config, steps *backup.Restoration) error {
 	restored, err := direct.Restore(ctx, *c, steps, e.err)
 	if err != nil && ctx.Err() != nil {
 		return errInterrupted
@@ -78,7 +98,7 @@ func (f *restoreFlags) restore(ctx context.Context, e *env) error {
 		return err
 	}
 
-	lacking := changedSettings(m.Settings, f.values)
+	lacking := changedSettings(steps.Manifest.Settings, f.values)
 	for _, setting := range lacking {
 		e.warn("the original ran with " + escape.Line(setting) + ", which these settings lack: consider it before the first start")
 	}

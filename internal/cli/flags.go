@@ -102,25 +102,30 @@ func (e *env) warnAboutNames(kind string, names ...string) {
 
 // parseTopicConfigs reads --config name=value flags.
 func parseTopicConfigs(flags []string, warn func(string)) (map[string]*string, error) {
+	return parseTopicSettings("--config", flags, warn)
+}
+
+// parseTopicSettings reads the name=value arguments of a repeatable option.
+func parseTopicSettings(option string, flags []string, warn func(string)) (map[string]*string, error) {
 	configs := map[string]*string{}
 	given := newSingleValues(warn)
 	for _, flag := range flags {
 		name, text, ok := strings.Cut(flag, "=")
 		name = units.Trim(name)
 		if !ok || name == "" {
-			return nil, fmt.Errorf("--config %s: write it as name=value", flag)
+			return nil, fmt.Errorf("%s %s: write it as name=value", option, flag)
 		}
 		if strings.Contains(text, "=") {
-			return nil, fmt.Errorf("--config %s: repeat --config for each setting", flag)
+			return nil, fmt.Errorf("%s %s: repeat %s for each setting", option, flag, option)
 		}
 		value, err := topicconfig.ParseSetting(name, text)
 		if err != nil {
-			return nil, fmt.Errorf("--config %w", err)
+			return nil, fmt.Errorf("%s %w", option, err)
 		}
 		if warning := topicconfig.SettingWarning(name, text); warning != "" {
 			warn(warning)
 		}
-		given.add("--config "+name, value)
+		given.add(option+" "+name, value)
 		configs[name] = &value
 	}
 	return configs, nil

@@ -15,6 +15,7 @@ type keyspace string
 func (k keyspace) topics() string   { return string(k) + ":topics" }
 func (k keyspace) deleting() string { return string(k) + ":topics:deleting" }
 func (k keyspace) expiring() string { return string(k) + ":topics:expiring" }
+func (k keyspace) restores() string { return string(k) + ":topics:restoring" }
 func (k keyspace) nodes() string    { return string(k) + ":broker:nodes" }
 func (k keyspace) boots() string    { return string(k) + ":broker:boots" }
 func (k keyspace) configs() string  { return string(k) + ":configs" }

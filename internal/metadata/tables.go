@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -128,13 +127,11 @@ func (reg *TableRegistry) reserve(ctx context.Context, topic *Topic, number int)
 	if number > 1 {
 		name += "_" + strconv.Itoa(number)
 	}
-	var random [4]byte
-	if _, err := io.ReadFull(reg.conn.random, random[:]); err != nil {
-		return t, false, fmt.Errorf("generate location: %w", err)
+	folder, err := newTableFolder(name, topic.ID, reg.conn.random)
+	if err != nil {
+		return t, false, err
 	}
-	t = Table{Name: name, Topic: topic.Name, TopicID: topic.ID, Copied: 1}
-	t.Location = reg.root + "/" + name[:min(len(name), maxFolderName)] +
-		"-" + hex.EncodeToString(topic.ID[:4]) + "-" + hex.EncodeToString(random[:])
+	t = Table{Name: name, Topic: topic.Name, TopicID: topic.ID, Location: reg.root + "/" + folder, Copied: 1}
 	encoded, revision, err := reg.encodeChange(t)
 	if err != nil {
 		return t, false, err
@@ -159,6 +156,15 @@ func (reg *TableRegistry) reserve(ctx context.Context, topic *Topic, number int)
 		return t, true, err
 	}
 	return reg.reserve(ctx, topic, number)
+}
+
+// newTableFolder returns a name for a table's folder that has never been used.
+func newTableFolder(table string, topicID uuid.UUID, random io.Reader) (string, error) {
+	var suffix [4]byte
+	if _, err := io.ReadFull(random, suffix[:]); err != nil {
+		return "", fmt.Errorf("generate location: %w", err)
+	}
+	return fmt.Sprintf("%s-%x-%x", table[:min(len(table), maxFolderName)], topicID[:4], suffix), nil
 }
 
 // freeName drops the table that holds a name if its topic was deleted. Deletions finish in the background, and a topic

@@ -59,6 +59,10 @@ func (ts *Topics) Create(
 	if err != nil {
 		return nil, fmt.Errorf("create topic %s: %w", name, err)
 	}
+
+	if err := ts.abandonRestores(ctx, name); err != nil {
+		ts.conn.log.Warn("cannot check whether a restore has left logs in a new topic's place", "topic", name, "error", err)
+	}
 	return t, nil
 }
 

@@ -350,12 +350,25 @@ func (t *Topic) steps(namespace string, to Target) (list sequence) {
 }
 
 func (t *Topic) restoreLog(ctx context.Context, namespace string, messages *redisstream.Store, l Log) error {
-	_, err := messages.Restore(ctx, redisstream.NewKeys(namespace, t.Name, l.Partition), redisstream.RestoreRequest{
+	_, err := messages.Restore(ctx, redisstream.NewKeys(namespace, t.Name, l.Partition), t.restoreRequest(l))
+	return err
+}
+
+func (t *Topic) restoreRequest(l Log) redisstream.RestoreRequest {
+	return redisstream.RestoreRequest{
 		TopicID: hexID(t.ID), Start: l.Start, End: l.End, LastMs: l.lastMs, Fence: t.Fence,
 		Epoch: max(epochAt(t.UpdatedMs), l.epochs.Newest()), Epochs: l.epochs,
 		NoRecords: l.noRecords, Trimmed: l.trimmed,
-	})
-	return err
+	}
+}
+
+// TableLogs returns, by partition, the logs that have a table's records and no others.
+func TableLogs(ctx context.Context, table *remote.Found) (logs []redisstream.RestoreRequest, _ error) {
+	t, err := topicOf(ctx, table)
+	for _, l := range t.Logs {
+		logs = append(logs, t.restoreRequest(l))
+	}
+	return logs, err
 }
 
 // definition returns the topic's entry in Redis. Its version is not below any in the store, or that would later be

@@ -197,12 +197,12 @@ func (c *copier) checkSource(ctx context.Context, f *file, sum uint32) (err erro
 	}
 
 	if f.role > relocation.RoleData {
-		sum, err = checksum(openObject(ctx, c.source, f.name, f.listed.Size))
+		sum, err = checksum(openObject(ctx, c.source, f.sourceName(), f.listed.Size))
 		if err != nil {
 			return err
 		}
 	}
-	return c.options.Check(f.name, sum)
+	return c.options.Check(f.sourceName(), sum)
 }
 
 func (c *copier) targetHas(ctx context.Context, f *file, want uint32) (bool, error) {
@@ -215,7 +215,7 @@ func (c *copier) targetHas(ctx context.Context, f *file, want uint32) (bool, err
 
 // translate returns a file's content for the target. That is in memory only if the file holds paths.
 func (c *copier) translate(ctx context.Context, p *plan, f *file) (content, error) {
-	original := openObject(ctx, c.source, f.name, f.listed.Size)
+	original := openObject(ctx, c.source, f.sourceName(), f.listed.Size)
 	switch f.role {
 	case relocation.RoleStatistics, relocation.RoleData:
 		return original, nil

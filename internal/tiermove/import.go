@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 )
@@ -68,17 +67,12 @@ func (i *Import) Run(ctx context.Context) (gaps []string, _ error) {
 		return nil, err
 	}
 
-	// A snapshot that was already unreadable in the original must not keep the present rows from being restored.
-	for _, f := range p.files {
-		f.waived = f.missing && !f.current
-	}
+	p.waiveOldSnapshots()
 	if err := i.copyAll(ctx, p); err != nil {
 		return nil, err
 	}
-
-	needed := p.missing(func(f *file) bool { return !f.waived && (!i.AllowGaps || f.role != relocation.RoleData) })
-	if len(needed) > 0 {
-		return nil, fmt.Errorf("%w: %q", ErrMissing, slices.Min(needed))
+	if err := p.checkComplete(i.AllowGaps); err != nil {
+		return nil, err
 	}
 	if err := i.checkOwner(ctx); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package tiermove
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -16,7 +17,7 @@ const roleChain = relocation.RoleHiddenList + 1
 
 // file is an object that the target must have.
 type file struct {
-	name    string // below the namespace's folder, in both stores
+	name    string // below the namespace's folder in the target
 	role    relocation.Role
 	table   *table          // nil for backups, schemas and other objects beside the tables
 	listed  objstore.Object // in the source
@@ -31,10 +32,19 @@ type file struct {
 
 func (f *file) isOfTable() bool { return f.table != nil }
 
+// sourceName returns the file's name in the source, which differs only if its table gets another folder.
+func (f *file) sourceName() string {
+	if f.table == nil || f.table.renamed == nil {
+		return f.name
+	}
+	return f.table.renamed.Replace(f.name)
+}
+
 // table translates one table.
 type table struct {
 	*relocation.Relocation
 	targetFolder string
+	renamed      *strings.Replacer // turns the target's name for the table's folder into the source's; may be nil
 }
 
 // nameOf returns the name of a file that the table refers to. It refuses one outside the table's folders.
@@ -99,6 +109,23 @@ func (p *plan) missing(selects func(*file) bool) (names []string) {
 	return names
 }
 
+// waiveOldSnapshots does without the missing files that only earlier snapshots need. A snapshot that was already
+// unreadable in the original must not keep the present rows from being restored.
+func (p *plan) waiveOldSnapshots() {
+	for _, f := range p.files {
+		f.waived = f.missing && !f.current
+	}
+}
+
+// checkComplete returns ErrMissing for a file that is missing and not waived. allowGaps excuses data files.
+func (p *plan) checkComplete(allowGaps bool) error {
+	needed := p.missing(func(f *file) bool { return !f.waived && (!allowGaps || f.role != relocation.RoleData) })
+	if len(needed) > 0 {
+		return fmt.Errorf("%w: %q", ErrMissing, slices.Min(needed))
+	}
+	return nil
+}
+
 // unlistedFolders are not copied whole. Hidden files go with their table. The signing key stays behind, because engines
 // may be able to read the target.
 var unlistedFolders = []string{manifest.HiddenFolders, manifest.LiveMarkers, remote.ServedFolder}
@@ -111,10 +138,14 @@ func (p *plan) addListing(objects listing) {
 			p.add(file{name: name, role: relocation.RoleData})
 		}
 	}
+	p.noteListed(objects)
+}
 
-	for name, f := range p.files {
+// noteListed notes which files exist in the source.
+func (p *plan) noteListed(objects listing) {
+	for _, f := range p.files {
 		var exists bool
-		f.listed, exists = objects[name]
+		f.listed, exists = objects[f.sourceName()]
 		f.missing = f.missing || (!exists && f.role != roleChain)
 	}
 }

@@ -49,10 +49,10 @@ func (pl *planner) plan(ctx context.Context, withMetadata bool) (*plan, error) {
 	err = ForEach(ctx, folders, func(ctx context.Context, folder string) error {
 		return pl.addTable(ctx, p, folder, withMetadata)
 	})
-	for role := relocation.RoleHiddenList; role >= relocation.RoleManifest && err == nil; role-- {
-		err = ForEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error { return pl.expand(ctx, p, f) })
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := pl.expandAll(ctx, p); err != nil {
 		return nil, err
 	}
 
@@ -82,7 +82,7 @@ func (pl *planner) addTable(ctx context.Context, p *plan, folder string, withMet
 		return nil
 	}
 
-	t := &table{relocation.New(found.Location, pl.targetFolder+folder), pl.targetFolder}
+	t := &table{Relocation: relocation.New(found.Location, pl.targetFolder+folder), targetFolder: pl.targetFolder}
 	if err == nil {
 		err = pl.addVersion(p, t, found.State, withMetadata)
 	}
@@ -116,6 +116,14 @@ func (pl *planner) addVersion(p *plan, t *table, state *tables.State, withMetada
 	return nil
 }
 
+// expandAll adds the files that the plan's lists and manifests name, directly or not.
+func (pl *planner) expandAll(ctx context.Context, p *plan) (err error) {
+	for role := relocation.RoleHiddenList; role >= relocation.RoleManifest && err == nil; role-- {
+		err = ForEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error { return pl.expand(ctx, p, f) })
+	}
+	return err
+}
+
 // expand adds the files that a manifest or a list names.
 func (pl *planner) expand(ctx context.Context, p *plan, f *file) (err error) {
 	pl.mu.Lock()
@@ -130,7 +138,7 @@ func (pl *planner) expand(ctx context.Context, p *plan, f *file) (err error) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("%s%s: %w", pl.source.Folder, f.name, err)
+		return fmt.Errorf("%s%s: %w", pl.source.Folder, f.sourceName(), err)
 	}
 
 	pl.mu.Lock()
@@ -143,7 +151,7 @@ func (pl *planner) expand(ctx context.Context, p *plan, f *file) (err error) {
 }
 
 func (pl *planner) readReferences(ctx context.Context, f *file) (references []unique.Handle[reference], _ error) {
-	data, err := pl.source.Store.Read(ctx, pl.source.Folder+f.name)
+	data, err := pl.source.Store.Read(ctx, pl.source.Folder+f.sourceName())
 	if err != nil {
 		return nil, err
 	}

@@ -90,22 +90,31 @@ func (s *Storage) recoverRedis(ctx context.Context, o RecoverOptions) (_ *recove
 	if err != nil {
 		return nil, err
 	}
-	same, err := backend.SameRedis(c)
+	target, closeTarget, err := s.recoveryTarget(o.Version)
 	if err != nil {
 		return nil, err
 	}
-	target := recovery.Target{Metadata: s.Metadata(o.Version), Messages: s.Messages}
-	if !same {
-		target.MessagesRestorer = s.Metadata(o.Version)
-		target.MessagesRestorer.Redis, err = backend.Client(c.Messages)
-		if err != nil {
-			return nil, backend.MessagesError(err)
-		}
-		defer target.MessagesRestorer.Redis.Close()
-	}
+	defer closeTarget()
+
 	plan, err := recovery.Make(ctx, source, target)
 	if err != nil || o.DryRun {
 		return plan, err
 	}
 	return plan, plan.Apply(ctx, c.Namespace, target)
+}
+
+// recoveryTarget adds a connection to the Redis for messages, if that is a second one.
+func (s *Storage) recoveryTarget(version string) (target recovery.Target, closeTarget func(), _ error) {
+	target = recovery.Target{Metadata: s.Metadata(version), Messages: s.Messages}
+	same, err := backend.SameRedis(s.cfg)
+	if same || err != nil {
+		return target, func() {}, err
+	}
+
+	target.MessagesRestorer = s.Metadata(version)
+	target.MessagesRestorer.Redis, err = backend.Client(s.cfg.Messages)
+	if err != nil {
+		return target, nil, backend.MessagesError(err)
+	}
+	return target, target.MessagesRestorer.Redis.Close, nil
 }

@@ -116,21 +116,16 @@ func (r *restore) openStore(ctx context.Context) error {
 
 // runWithRedis takes the steps that need a server with the backup's data.
 func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) {
-	r.Progress.Begin("loading the snapshot into Redis", 0, 0)
-	quiet := slog.New(slog.DiscardHandler)
-	binary := func(context.Context) (string, error) { return r.binary, nil }
-	server, err := redisproc.Start(ctx, redisproc.Options{Dir: r.dir.RedisDir(), Binary: binary, Log: quiet})
-	if err != nil {
-		return nil, redisproc.ExplainSnapshot(ctx, err, r.binary, r.dir.RedisDir())
-	}
-	defer datadir.StopChild(server, quiet)
-
-	s, err := r.connect(ctx, server)
+	s, server, closeAll, err := loadSnapshot(ctx, r.cfg, r.Restoration, r.binary, r.dir.RedisDir())
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close()
+	defer closeAll()
 
+	if r.Manifest.Folder != "" {
+		s.Settings = backend.RemoteSettings(r.cfg)
+		s.Store = r.Store.Store
+	}
 	if err := r.AdoptRedis(ctx, s.backupRedis()); err != nil {
 		return nil, err
 	}
@@ -144,22 +139,41 @@ func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) 
 	return skipped, server.Files().Sync(ctx)
 }
 
-// connect opens the restored data, after moving it to the database that the settings name.
-func (r *restore) connect(ctx context.Context, server *redisproc.Process) (*Storage, error) {
-	options, err := backend.ConnOptions(r.cfg.Redis)
+// loadSnapshot starts a Redis server on a backup's extracted files, and connects to it.
+func loadSnapshot(
+	ctx context.Context, c *config.Config, r *backup.Restoration, binary, dir string,
+) (_ *Storage, _ *redisproc.Process, closeAll func(), _ error) {
+	r.Progress.Begin("loading the snapshot into Redis", 0, 0)
+	quiet := slog.New(slog.DiscardHandler)
+	find := func(context.Context) (string, error) { return binary, nil }
+	server, err := redisproc.Start(ctx, redisproc.Options{Dir: dir, Binary: find, Log: quiet})
 	if err != nil {
-		return nil, err
-	}
-	s, err := OpenRedis(withRedis(r.cfg, fmt.Sprintf("redis://%s/%d", server.Addr(), options.DB)))
-	if err != nil {
-		return nil, err
-	}
-	if r.Manifest.Folder != "" {
-		s.Settings = backend.RemoteSettings(r.cfg)
-		s.Store = r.Store.Store
+		return nil, nil, nil, redisproc.ExplainSnapshot(ctx, err, binary, dir)
 	}
 
-	swap := s.Redis.B().Swapdb().Index1(int64(r.Manifest.Database)).Index2(int64(options.DB)).Build()
+	s, err := openSnapshot(ctx, c, server, r.Manifest.Database)
+	if err != nil {
+		datadir.StopChild(server, quiet)
+		return nil, nil, nil, err
+	}
+	return s, server, func() {
+		s.Close()
+		datadir.StopChild(server, quiet)
+	}, nil
+}
+
+// openSnapshot opens the restored data, after moving it from its database to the one that the settings name.
+func openSnapshot(ctx context.Context, c *config.Config, server *redisproc.Process, database int) (*Storage, error) {
+	options, err := backend.ConnOptions(c.Redis)
+	if err != nil {
+		return nil, err
+	}
+	s, err := OpenRedis(withRedis(c, fmt.Sprintf("redis://%s/%d", server.Addr(), options.DB)))
+	if err != nil {
+		return nil, err
+	}
+
+	swap := s.Redis.B().Swapdb().Index1(int64(database)).Index2(int64(options.DB)).Build()
 	if err := s.Redis.Do(ctx, swap).Error(); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("move the data to database %d: %w", options.DB, err)

@@ -70,6 +70,7 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.opened(direct.OpenMetadata, d.recovery),
 		d.opened(openRedis, d.backups),
 		d.damagedEnds,
+		d.opened(openRedis, d.topicRestores),
 		d.foreignFiles,
 		d.opened(direct.OpenMetadata, d.columns),
 		d.connected(d.layouts),

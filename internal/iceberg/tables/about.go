@@ -116,6 +116,13 @@ func TopicProperties(partitions int32, configs map[string]string, version int64)
 	return properties, nil
 }
 
+// RemoveTopicProperties deletes what TopicProperties may have set.
+func RemoveTopicProperties(properties map[string]string) {
+	for _, name := range []string{PartitionsProperty, ConfigsProperty, pinsProperty, TopicVersionProperty} {
+		delete(properties, name)
+	}
+}
+
 // Describe updates the table's TopicProperties on top of base, and adds the isolation levels that releases before 0.5.0
 // did not set. It returns base if all are current.
 func (t *Table) Describe(

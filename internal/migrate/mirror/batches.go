@@ -51,6 +51,16 @@ func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []by
 	return data[:kept], next, nil
 }
 
+// Copyable returns the committed records of a response from an offset on, as the batches of a mirror's append, and the
+// offset after all that the response covers.
+func Copyable(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []byte, next int64, err error) {
+	batches, next, err = committed(resp, from)
+	if err == nil {
+		batches, _, err = forTarget(batches, from, false)
+	}
+	return batches, next, err
+}
+
 // convertMessages is committed for the messages of magic 0 and 1 that data begins with.
 func convertMessages(data []byte, from int64) (batches []byte, next int64, err error) {
 	var out rebuilder

@@ -34,6 +34,27 @@ type Resolver func(location string, role Role) (int64, error)
 // Relocation translates a table for another location. It adds korvet's own files and properties to package relocate.
 type Relocation struct {
 	visible, hidden relocate.Mapping
+	// Identity, if set, makes the translation a table of its own, which can exist beside the original.
+	Identity *Identity
+}
+
+// Identity tells a copy of a table from its original.
+type Identity struct {
+	UUID  string
+	Topic tables.Incarnation
+	// Properties describe the topic: see tables.TopicProperties.
+	Properties map[string]string
+}
+
+// apply replaces the properties that belong to the original's topic and cluster.
+func (id *Identity) apply(properties map[string]string) {
+	tables.RemoveTopicProperties(properties)
+	maps.Copy(properties, id.Properties)
+	properties[tables.TopicProperty] = id.Topic.Topic
+	properties[tables.TopicIDProperty] = id.Topic.ID
+
+	// No worker has known the new location, and those of another cluster may have lower fences than the original's.
+	delete(properties, tables.FenceProperty)
 }
 
 // New returns the translation between two locations of a table.
@@ -131,6 +152,10 @@ func (r *Relocation) metadata(s *tables.State) ([]byte, error) {
 		return nil, err
 	}
 	changed := map[string]any{"properties": properties, "snapshots": uncounted(s), "metadata-log": []any{}}
+	if r.Identity != nil {
+		r.Identity.apply(properties)
+		changed["table-uuid"] = r.Identity.UUID
+	}
 	for name, value := range changed {
 		fields[name], err = json.Marshal(value)
 		if err != nil {

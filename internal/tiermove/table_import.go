@@ -1,0 +1,86 @@
+package tiermove
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
+	"github.com/korvet-io/korvet/internal/objstore/movestate"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+)
+
+// TableImport copies one table to a new folder of a store that is in use. The source is only read.
+type TableImport struct {
+	Source, Target movestate.Place
+	Table          *remote.Found // in Source
+	Location       string        // of the copy, in Target
+	Identity       relocation.Identity
+	// CheckRun precedes each file, and stops the import with its error.
+	CheckRun func(context.Context) error
+	Check    func(name string, checksum uint32) error // as in CopyOptions
+	Progress *Progress
+
+	chain *plan
+}
+
+// CopyFiles copies all but the table's metadata, so no process finds a table at the location yet.
+func (i *TableImport) CopyFiles(ctx context.Context) error {
+	i.Progress.Begin("reading the table", 0, 0)
+	p, err := i.plan(ctx)
+	if err != nil {
+		return err
+	}
+
+	i.chain = &plan{files: maps.Clone(p.files)}
+	maps.DeleteFunc(i.chain.files, func(_ string, f *file) bool { return f.role != roleChain })
+	maps.DeleteFunc(p.files, func(_ string, f *file) bool { return f.role == roleChain })
+
+	p.waiveOldSnapshots()
+	if err := p.checkComplete(false); err != nil {
+		return err
+	}
+	if err := i.copier(i.CheckRun).copyAll(ctx, p, listing{}); err != nil {
+		return err
+	}
+	return p.checkComplete(false)
+}
+
+// Publish writes the table's metadata. CopyFiles must have succeeded.
+func (i *TableImport) Publish(ctx context.Context) error {
+	c := i.copier(context.Context.Err)
+	for _, name := range slices.Sorted(maps.Keys(i.chain.files)) { // The version comes before its hint.
+		if err := c.copy(ctx, i.chain, i.chain.files[name], listing{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (i *TableImport) plan(ctx context.Context) (*plan, error) {
+	t := &table{
+		Relocation: relocation.New(i.Table.Location, i.Location), targetFolder: i.Target.Folder,
+		renamed: strings.NewReplacer(path.Base(i.Location), path.Base(i.Table.Location)),
+	}
+	t.Identity = &i.Identity
+
+	p := &plan{files: map[string]*file{}}
+	pl := newPlanner(i.Source, i.Target.Folder)
+	if err := pl.addVersion(p, t, i.Table.State, true); err != nil {
+		return nil, err
+	}
+	if err := pl.expandAll(ctx, p); err != nil {
+		return nil, err
+	}
+
+	objects, err := list(ctx, i.Source)
+	p.noteListed(objects)
+	return p, err
+}
+
+func (i *TableImport) copier(checkRun func(context.Context) error) *copier {
+	options := CopyOptions{Check: i.Check}
+	return &copier{source: i.Source, target: i.Target, progress: i.Progress, checkRun: checkRun, options: options}
+}

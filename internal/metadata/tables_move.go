@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,6 +43,19 @@ func (r *Restorer) LastMove(ctx context.Context) (TierMove, error) {
 		return TierMove{}, fmt.Errorf("decode %s in %s: %w", moveField, key, err)
 	}
 	return move, nil
+}
+
+// ForgetStore removes the last move and the tables from a copy of an installation's Redis that gets no store. No topic
+// may be tiered.
+func (r *Restorer) ForgetStore(ctx context.Context) error {
+	b := r.Redis.B
+	replies := r.Redis.DoMulti(ctx,
+		b().Hdel().Key(metaKey(r.Namespace)).Field(moveField).Build(),
+		b().Del().Key(r.keys().tables()).Build())
+	if err := errors.Join(replies[0].Error(), replies[1].Error()); err != nil {
+		return fmt.Errorf("forget the store: %w: %w", ErrUnavailable, err)
+	}
+	return nil
 }
 
 // storedTable is a table's entry, whether it is in use or dropped.

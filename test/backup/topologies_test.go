@@ -68,6 +68,35 @@ func TestAReplicatedClusterIsRestoredAsOneMachineOrThree(t *testing.T) {
 	traffic.expectAt(restored, count, count)
 }
 
+func TestOneMachineWithoutTablesBecomesAClusterWithoutAStore(t *testing.T) {
+	single := newSite(t).start()
+	traffic := single.newTraffic("plain")
+	traffic.send(10)
+	schema := single.register("Early")
+	plain, tiered := t.TempDir(), t.TempDir()
+	single.backUp(plain)
+	single.client("topics", "create", "fares", "--table", "json")
+	single.backUp(tiered)
+
+	cluster := harness.NewPeers(t, 3)
+	for id := range cluster.Machines {
+		cluster.Machines[id] = cluster.NewMachine(id, t.TempDir())
+	}
+	restored := memberSite(t, cluster, cluster.Machines[0], nil)
+	restored.expectFailure("has tiered topics", "backup", "restore", tiered)
+	restored.restore(plain)
+	for _, m := range cluster.Machines {
+		m.Launch()
+	}
+	cluster.AwaitHealthy()
+
+	traffic.expectAt(restored, 10, 10)
+	if early, other := restored.register("Early"), restored.register("Other"); early != schema || other <= schema {
+		t.Errorf("the schemas have the ids %d and %d, want %d and a higher one", early, other, schema)
+	}
+	restored.backUp(t.TempDir())
+}
+
 func ownRedisSite(t *testing.T, redis *redistest.Server, settings ...string) *site {
 	s := &site{T: t, settings: slices.Concat(quick, settings)}
 	s.broker = harness.Start(t, harness.Options{Own: true, Redis: redis, Args: s.settings})

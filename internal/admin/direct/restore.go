@@ -10,11 +10,15 @@ import (
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
+
+var errNeedsStore = fmt.Errorf("the backup has tiered topics: set %s to a new folder", backend.RemotePathSetting)
 
 // Restored is the result of Restore.
 type Restored struct {
@@ -67,17 +71,22 @@ func Restore(ctx context.Context, c config.Config, steps *backup.Restoration, ou
 
 func (r *restore) checkSettings() error {
 	m := r.Manifest
-	lacksStore := r.cfg.Storage.Remote.Path == "" && !r.cfg.MayTierInDataDir()
 	switch {
 	case m.StorageFormat > metadata.NewestFormat:
 		return fmt.Errorf("the backup needs a later release of korvet, such as %q", m.CreatedBy)
 	case m.Namespace != r.cfg.Namespace:
 		return fmt.Errorf("a restore cannot change the namespace: set korvet.namespace to %q", m.Namespace)
-	case m.Folder != "" && lacksStore:
-		return fmt.Errorf("the backup has a remote tier: set %s to a new folder", backend.RemotePathSetting)
+	case len(m.Tables) > 0 && !r.hasStore():
+		return errNeedsStore
 	}
 	return checkOneRedis(r.cfg)
 }
+
+func (r *restore) hasStore() bool { return r.cfg.Storage.Remote.Path != "" || r.cfg.MayTierInDataDir() }
+
+// restoresTier is false if there is no tier to restore, or no store for it. A single machine has a tier even if no topic
+// uses it, whereas a replicated cluster need not.
+func (r *restore) restoresTier() bool { return r.Manifest.Folder != "" && r.hasStore() }
 
 // begin marks the data directory, unless the store must be refused.
 func (r *restore) begin(ctx context.Context) error {
@@ -89,7 +98,7 @@ func (r *restore) begin(ctx context.Context) error {
 	}
 
 	err := r.dir.Begin(ctx)
-	if err != nil || r.Manifest.Folder == "" {
+	if err != nil || !r.restoresTier() {
 		return err
 	}
 	if err := r.dir.UseTier(ctx, r.cfg); err != nil {
@@ -122,14 +131,18 @@ func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) 
 	}
 	defer closeAll()
 
-	if r.Manifest.Folder != "" {
+	if r.restoresTier() {
 		s.Settings = backend.RemoteSettings(r.cfg)
 		s.Store = r.Store.Store
 	}
 	if err := r.AdoptRedis(ctx, s.backupRedis()); err != nil {
 		return nil, err
 	}
-	skipped, err = r.RestoreTier(ctx, s.backupRedis())
+	if r.hasStore() {
+		skipped, err = r.RestoreTier(ctx, s.backupRedis())
+	} else {
+		err = s.leaveStore(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +150,25 @@ func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) 
 		return nil, err
 	}
 	return skipped, server.Files().Sync(ctx)
+}
+
+// leaveStore makes a restored Redis forget the original's store, unless a topic needs one.
+func (s *Storage) leaveStore(ctx context.Context) error {
+	redis := s.Metadata("")
+	state, err := redis.ReadState(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, t := range state.Topics {
+		if topicconfig.Tiered(t.Configs) {
+			return errNeedsStore
+		}
+	}
+	if err := redis.ForgetStore(ctx); err != nil {
+		return err
+	}
+	return recoveryfile.Redis{Client: s.Redis, Namespace: s.cfg.Namespace}.ForgetLabel(ctx)
 }
 
 // loadSnapshot starts a Redis server on a backup's extracted files, and connects to it.

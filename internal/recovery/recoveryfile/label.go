@@ -148,6 +148,15 @@ func (l *Label) expected(ctx context.Context) (bool, error) {
 	return l.LacksTables(ctx)
 }
 
+// ForgetLabel makes a copy of an installation's Redis expect no store.
+func (r Redis) ForgetLabel(ctx context.Context) error {
+	key := redisconn.InstallationKey(r.Namespace)
+	if err := r.Client.Do(ctx, r.Client.B().Hdel().Key(key).Field(labelField).Build()).Error(); err != nil {
+		return fmt.Errorf("write %s: %w", key, err)
+	}
+	return nil
+}
+
 // LabelLocation returns where the cluster has labelled a store, or "".
 func (r Redis) LabelLocation(ctx context.Context) (string, error) {
 	key := redisconn.InstallationKey(r.Namespace)

@@ -126,6 +126,9 @@ func TestEveryKindOfTopicReturnsToItsRunningCluster(t *testing.T) {
 	s.backUp(location)
 	traffic.expectAt(newSite(t).restore(location).start(), count, count)
 	s.broker.ExpectNoRestore()
+	if strings.Contains(s.broker.Logs(), "no table of topic") {
+		t.Error("a consumer has found a topic without its table")
+	}
 }
 
 func TestATopicReturnsBesideItsOriginalWithDefaultSettings(t *testing.T) {

@@ -50,6 +50,15 @@ type refresh struct {
 	outdated bool // the table changed after the read began, so the result is not cached
 }
 
+// findIndex is index for a log that has records in its table. A process can learn of a restored topic before its cache
+// has the table.
+func (r *Reader) findIndex(ctx context.Context, id uuid.UUID) (*index, error) {
+	if _, known := r.tier.Registry.TableOf(id); !known {
+		_, _, _ = r.tier.Registry.FindTable(ctx, id) // After a failure, the table is still unknown.
+	}
+	return r.index(id)
+}
+
 // index returns the index of a topic's table.
 func (r *Reader) index(id uuid.UUID) (*index, error) {
 	e, ok := r.tier.Registry.TableOf(id)

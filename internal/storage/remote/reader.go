@@ -106,7 +106,7 @@ func (r *Reader) Read(
 func (r *Reader) read(
 	ctx context.Context, ref partition.Ref, q partition.RemoteRead, filter *filter, sink partition.RemoteSink,
 ) (int64, error) {
-	x, err := r.index(ref.ID)
+	x, err := r.findIndex(ctx, ref.ID)
 	if err != nil {
 		return q.From, r.failed(ref, err)
 	}

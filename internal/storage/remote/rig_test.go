@@ -29,7 +29,13 @@ import (
 type oneTable struct{ entry metadata.Table }
 
 func (o oneTable) TableOf(id uuid.UUID) (metadata.Table, bool) { return o.entry, id == o.entry.TopicID }
-func (o oneTable) Tables() []metadata.Table                    { return []metadata.Table{o.entry} }
+
+func (o oneTable) FindTable(_ context.Context, id uuid.UUID) (metadata.Table, bool, error) {
+	table, found := o.TableOf(id)
+	return table, found, nil
+}
+
+func (o oneTable) Tables() []metadata.Table { return []metadata.Table{o.entry} }
 
 // rig is a table that a test fills, with its reader.
 type rig struct {

@@ -44,7 +44,7 @@ func (r *Reader) MaxTimestamp(
 	if q.From >= q.End {
 		return notFound, nil
 	}
-	x, err := r.index(ref.ID)
+	x, err := r.findIndex(ctx, ref.ID)
 	if err != nil {
 		return notFound, r.failed(ref, err)
 	}
@@ -125,7 +125,7 @@ func (r *Reader) SeekAppend(ctx context.Context, ref partition.Ref, ms, from int
 
 // snapshotOf returns a recent snapshot of a partition's table.
 func (r *Reader) snapshotOf(ctx context.Context, ref partition.Ref) (*snapshot, error) {
-	x, err := r.index(ref.ID)
+	x, err := r.findIndex(ctx, ref.ID)
 	if err != nil {
 		return nil, r.failed(ref, err)
 	}

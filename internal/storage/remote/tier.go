@@ -23,6 +23,8 @@ import (
 type Registry interface {
 	// TableOf returns the table of a topic incarnation from cached metadata, or false if it has none.
 	TableOf(topicID uuid.UUID) (metadata.Table, bool)
+	// FindTable is TableOf after a refresh of that metadata.
+	FindTable(ctx context.Context, topicID uuid.UUID) (metadata.Table, bool, error)
 	// Tables lists the tables that belong to topics.
 	Tables() []metadata.Table
 }

@@ -1,6 +1,7 @@
 package restcatalog
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -30,6 +31,11 @@ func (e entries) TableOf(id uuid.UUID) (metadata.Table, bool) {
 		}
 	}
 	return metadata.Table{}, false
+}
+
+func (e entries) FindTable(_ context.Context, id uuid.UUID) (metadata.Table, bool, error) {
+	table, found := e.TableOf(id)
+	return table, found, nil
 }
 
 func (e entries) Tables() []metadata.Table { return e }

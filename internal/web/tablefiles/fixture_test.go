@@ -51,6 +51,11 @@ func (f *fixture) Tables() []metadata.Table { return []metadata.Table{f.table} }
 
 func (f *fixture) TableOf(id uuid.UUID) (metadata.Table, bool) { return f.table, id == f.table.TopicID }
 
+func (f *fixture) FindTable(_ context.Context, id uuid.UUID) (metadata.Table, bool, error) {
+	table, found := f.TableOf(id)
+	return table, found, nil
+}
+
 func newFixture(t testing.TB) *fixture {
 	root := "file://" + t.TempDir() + "/a tier"
 	f := &fixture{t: t, now: time.Unix(1_800_000_000, 0)}

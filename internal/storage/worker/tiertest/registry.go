@@ -73,7 +73,14 @@ func (r *Registry) Find(id uuid.UUID) (metadata.Table, bool) {
 
 // TableOf and Tables implement remote.Registry.
 func (r *Registry) TableOf(id uuid.UUID) (metadata.Table, bool) { return r.Find(id) }
-func (r *Registry) Tables() []metadata.Table                    { return r.List }
+
+// FindTable implements remote.Registry.
+func (r *Registry) FindTable(_ context.Context, id uuid.UUID) (metadata.Table, bool, error) {
+	table, found := r.TableOf(id)
+	return table, found, nil
+}
+
+func (r *Registry) Tables() []metadata.Table { return r.List }
 
 // Tier opens the remote tier at a root location.
 func Tier(t testing.TB, root string, list *Registry, s objectstore.Store) *remote.Tier {

@@ -112,7 +112,8 @@ func (r *Restore) commitsOf(saved *groupcoord.Loaded) []groupcoord.Offset {
 			TopicPartition: groupcoord.TopicPartition{Topic: r.Name, Partition: o.Partition}, TopicID: r.topic.ID,
 			Offset: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata, CommitMs: time.Now().UnixMilli(),
 		}
-		if l := &r.source.logs[o.Partition]; o.Offset >= 0 { // Outside the log, the group would be reset.
+		if o.Offset >= 0 { // Outside the log, the group would be reset.
+			l := &r.source.logs[o.Partition]
 			commit.Offset = min(max(o.Offset, l.base.Start), l.end)
 		}
 		byPartition[o.Partition] = commit

@@ -7,13 +7,11 @@ import (
 	"math"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
-	"github.com/korvet-io/korvet/internal/migrate/mirror"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/record/compress"
+	"github.com/korvet-io/korvet/internal/record/rebatch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/util/wait"
@@ -132,13 +130,15 @@ func (c *logCopy) read(ctx context.Context, offset int64) (batches []byte, next 
 	}
 	defer read.Batches.Release()
 
-	response := &kmsg.FetchResponseTopicPartition{RecordBatches: read.Batches.AppendTo(nil)}
+	var aborts []rebatch.Abort
 	for _, a := range read.Aborted {
-		aborted := kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.First}
-		response.AbortedTransactions = append(response.AbortedTransactions, aborted)
+		aborts = append(aborts, rebatch.Abort{ProducerID: a.ProducerID, First: a.First})
+	}
+	batches, next, err = rebatch.Committed(read.Batches.AppendTo(nil), aborts, offset)
+	if err == nil {
+		batches, _, err = rebatch.Align(batches, offset, false, batch.OpenForeign)
 	}
 
-	batches, next, err = mirror.Copyable(response, offset)
 	next = max(next, read.Next)
 	if err == nil && next <= offset {
 		err = fmt.Errorf("the log ends at %d, and is stable up to %d", read.LogEnd, read.LastStable)

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/record/rebatch"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -201,7 +202,7 @@ func (l *lane) prepare(ctx context.Context, p *partition, resp *kmsg.FetchRespon
 		batches, err = repairAll(batches, func(offset int64, change string) { l.noteRepair(p, offset, change) })
 	}
 	if err == nil {
-		c.batches, c.records, err = forTarget(batches, p.next, p.split)
+		c.batches, c.records, err = rebatch.Align(batches, p.next, p.split, open)
 	}
 	if err == nil && l.schemas != nil {
 		err = l.schemas.copyNamed(ctx, p.topic.name, c.batches)

@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/record/rebatch"
 )
 
 // tryNext stops the topics whose next records no copy could pass. A copy in another process stores no reason when it
@@ -35,7 +36,7 @@ func (m *Move) tryNext(ctx context.Context, parts []*partition) {
 				mu.Lock()
 				defer mu.Unlock()
 				return eachRecord(batches, func(r *record.Record, _ batch.Codec) {
-					if size(r) > max(rebuiltBytes, size(new(large[p]))) && r.Offset >= p.next {
+					if size(r) > max(rebatch.MaxBytes, size(new(large[p]))) && r.Offset >= p.next {
 						copied := detached(r)
 						copied.Value = slices.Clone(r.Value)
 						large[p] = copied
@@ -61,9 +62,9 @@ func (cs clusters) offer(ctx context.Context, p *partition, r record.Record) {
 	offset := r.Offset
 	r, _ = repaired(r)
 	r.Offset = unreachedOffset
-	var out rebuilder
-	out.put(&r, batch.None)
-	c := chunk{Range: mirrorwire.Range{From: r.Offset, To: r.Offset + 1}, batches: out.finish()}
+	var out rebatch.Builder
+	out.Put(&r, batch.None)
+	c := chunk{Range: mirrorwire.Range{From: r.Offset, To: r.Offset + 1}, batches: out.Finish()}
 	cs.produce(ctx, []*partition{p}, map[*partition]chunk{p: c}, (*partition).appended)
 	if f := p.failure.Swap(nil); f != nil && errors.Is(f.err, kerr.MessageTooLarge) {
 		cause := explained(kerr.MessageTooLarge, fmt.Sprintf("its record of %d bytes is too large", size(&r)))

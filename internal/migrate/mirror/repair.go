@@ -9,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/record/rebatch"
 )
 
 // repaired is migrate.Repair for a validated record of a batch.
@@ -50,7 +51,7 @@ func decodeHeaders(section []byte) (headers []kgo.RecordHeader) {
 
 // repairAll returns batches in which every record is repaired, and reports each change.
 func repairAll(batches []byte, report func(offset int64, change string)) ([]byte, error) {
-	var out rebuilder
+	var out rebatch.Builder
 	for _, raw := range eachBatch(batches) {
 		changed := false
 		err := eachRecord(raw, func(r *record.Record, _ batch.Codec) {
@@ -63,16 +64,16 @@ func repairAll(batches []byte, report func(offset int64, change string)) ([]byte
 		if err == nil && changed {
 			err = eachRecord(raw, func(r *record.Record, codec batch.Codec) {
 				stored, _ := repaired(*r)
-				out.put(&stored, codec)
+				out.Put(&stored, codec)
 			})
-			out.finish()
+			out.Finish()
 		}
 		if err != nil {
 			return nil, err
 		}
 		if !changed {
-			out.keep(raw)
+			out.Keep(raw)
 		}
 	}
-	return out.finish(), nil
+	return out.Finish(), nil
 }

@@ -11,14 +11,15 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/record/rebatch"
 )
 
 func build(records ...record.Record) []byte {
-	var out rebuilder
+	var out rebatch.Builder
 	for i := range records {
-		out.put(&records[i], batch.None)
+		out.Put(&records[i], batch.None)
 	}
-	return out.finish()
+	return out.Finish()
 }
 
 func at(offsets ...int64) (records []record.Record) {

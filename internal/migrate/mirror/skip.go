@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/record/rebatch"
 )
 
 // Skip names records that are neither copied nor compared, such as a damaged batch. Their offsets stay empty.
@@ -80,24 +81,24 @@ func (all skips) committed(resp *kmsg.FetchResponseTopicPartition, from int64) (
 	if err != nil || len(all) == 0 {
 		return batches, next, err
 	}
-	var out rebuilder
+	var out rebatch.Builder
 	for h, raw := range eachBatch(batches) {
 		switch {
 		case !all.touch(h.BaseOffset, h.LastOffset):
-			out.keep(raw)
+			out.Keep(raw)
 		case !all.cover(h.BaseOffset, h.LastOffset):
 			err = eachRecord(raw, func(r *record.Record, codec batch.Codec) {
 				if !all.cover(r.Offset, r.Offset) {
-					out.put(r, codec)
+					out.Put(r, codec)
 				}
 			})
-			out.finish()
+			out.Finish()
 		}
 		if err != nil {
 			return nil, from, err
 		}
 	}
-	return out.finish(), next, nil
+	return out.Finish(), next, nil
 }
 
 // batchError is about a batch that cannot be read or stored.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/record/rebatch"
 )
 
 // Compaction removes a tombstone after delete.retention.ms. A copy that has been away for longer finds only a gap, and
@@ -90,12 +91,12 @@ func (d *deletions) restore(batches []byte, from, next int64) (_ []byte, end int
 		}
 		size += len(r.Key) + len(r.Headers) + batch.HeaderSize
 	}
-	var out rebuilder
+	var out rebatch.Builder
 	putBefore := func(offset int64) {
 		for ; len(pending) > 0 && pending[0].Offset < offset; pending = pending[1:] {
-			out.finish()
-			out.put(&pending[0], batch.None)
-			out.finish()
+			out.Finish()
+			out.Put(&pending[0], batch.None)
+			out.Finish()
 		}
 	}
 	for _, raw := range eachBatch(batches) {
@@ -105,16 +106,16 @@ func (d *deletions) restore(batches []byte, from, next int64) (_ []byte, end int
 				pending = pending[1:]
 			}
 			if from <= r.Offset && r.Offset < next {
-				out.put(r, codec)
+				out.Put(r, codec)
 			}
 		})
 		if err != nil {
 			return nil, from, err
 		}
-		out.finish()
+		out.Finish()
 	}
 	putBefore(next)
-	return out.finish(), next, nil
+	return out.Finish(), next, nil
 }
 
 // search returns the number of restored tombstones below an offset.

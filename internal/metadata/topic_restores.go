@@ -3,16 +3,23 @@ package metadata
 import (
 	"context"
 	"crypto/rand"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
+
+//go:embed scripts/topic_reserve.lua
+var topicReserveLua string
 
 // TopicRestore is a topic that a restore from a backup is building. Its logs and its table's files may exist, but the
 // topic does not yet. See docs/adr/restoring-a-topic.md.
@@ -32,7 +39,8 @@ func (t *TopicRestore) Table(namespaceFolder string) Table {
 	return Table{Name: TableName(t.Topic), Topic: t.Topic, TopicID: t.ID, Location: namespaceFolder + t.Folder}
 }
 
-// NewTopicRestore chooses the id of a topic that does not exist, and the folder of its table if it has one.
+// NewTopicRestore chooses the id of a topic, and the folder of its table if it has one. It returns ErrTopicExists if the
+// name is taken.
 func (r *Restorer) NewTopicRestore(
 	ctx context.Context, state *StoredState, name string, partitions int32, hasTable bool,
 ) (*TopicRestore, error) {
@@ -42,17 +50,44 @@ func (r *Restorer) NewTopicRestore(
 	}
 	t := &TopicRestore{Topic: name, Partitions: partitions, Began: time.Unix(clock[0], clock[1]*1000).UTC()}
 
-	// As for any new topic, the id must exceed those of all earlier ones, or their tombstones would fence it out.
-	last, _ := uuid.Parse(state.LastID) // nil if Redis has issued none
-	above := []uuid.UUID{last}
-	for id := range state.Deleting {
-		above = append(above, id)
-	}
-	t.ID, err = newID(t.Began.UnixMilli(), rand.Reader, above...)
+	t.ID, err = r.reserveID(ctx, name, t.Began, slices.Collect(maps.Keys(state.Deleting)))
 	if err == nil && hasTable {
 		t.Folder, err = newTableFolder(TableName(name), t.ID, rand.Reader)
 	}
 	return t, err
+}
+
+// reserveID returns an id above all earlier ones, and below that of any topic that a client creates with the name. Topics
+// of one name share their keys, where the higher id wins, so discarding the restore could otherwise delete that topic.
+func (r *Restorer) reserveID(ctx context.Context, name string, now time.Time, above []uuid.UUID) (uuid.UUID, error) {
+	for {
+		last, err := newID(now.UnixMilli(), rand.Reader, above...)
+		if err != nil {
+			return uuid.Nil, err
+		}
+
+		// Redis gets the id just below. If it loses the topic's creation, brokers then see that it has forgotten the topic.
+		last[len(last)-1] &^= 1
+		id := last
+		id[len(id)-1] |= 1
+
+		args := []string{name, last.String(), uuid.NewString()}
+		reply, err := rueidis.NewLuaScript(topicReserveLua).Exec(ctx, r.Redis, []string{r.keys().topics()}, args).ToArray()
+		switch {
+		case err != nil:
+			return uuid.Nil, fmt.Errorf("reserve an id for topic %s: %w: %w", name, ErrUnavailable, err)
+		case text(reply, 0) == "OK":
+			return id, nil
+		case text(reply, 0) == "EXISTS":
+			return uuid.Nil, ErrTopicExists
+		}
+
+		higher, err := uuid.Parse(text(reply, 1))
+		if err != nil {
+			return uuid.Nil, fmt.Errorf("decode the last topic id: %w", err)
+		}
+		above = append(above, higher)
+	}
 }
 
 // BeginTopicRestore records a restore, before it writes anything else.

@@ -181,16 +181,26 @@ func TestATopicThatRedisCannotHoldIsNotRestored(t *testing.T) {
 	redis := redistest.Start(t, "--maxmemory", "32mb")
 	s := ownRedisSite(t, redis, "--korvet.redis.uri="+redis.URI())
 	s.expectFailure("no room for the topic", "backup", "restore", location, "--topic", "large")
-	eventually(t, func() error {
-		if length := redis.Text("XLEN", largeStream); length != "0" || s.hasTopic("large") {
-			return fmt.Errorf("redis still has the topic, or %s of its records", length)
-		}
-		return nil
-	})
+	if length := redis.Text("XLEN", largeStream); length != "0" || s.hasTopic("large") {
+		t.Errorf("redis still has the topic, or %s of its records", length)
+	}
 
 	redis.Do("CONFIG", "SET", "maxmemory", "128mb")
 	if got := s.restoreTopic(location, "large").Logs[0].End; got != 400 {
 		t.Errorf("the log ends at %d, want 400", got)
+	}
+}
+
+func TestTheFlagsOfATopicsRestoreAreChecked(t *testing.T) {
+	for text, flags := range map[string][]string{
+		"need --topic":            {"--as", "copy"},
+		"give --topic once":       {"--topic", "a", "--topic", "b"},
+		"--as is empty":           {"--topic", "a", "--as="},
+		"only for a whole backup": {"--topic", "a", "--skip-damaged"},
+		"an internal topic":       {"--topic", "a", "--as", "__consumer_offsets"},
+		"--topic-config a: write": {"--topic", "a", "--topic-config", "a"},
+	} {
+		newSite(t).expectFailure(text, append([]string{"backup", "restore", t.TempDir()}, flags...)...)
 	}
 }
 

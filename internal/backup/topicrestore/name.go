@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/tiermove"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -33,26 +34,22 @@ func (r *Restore) createdMeanwhile() error {
 	return fmt.Errorf("topic %s was created meanwhile: stop its clients and delete it, or use another name with --as", r.Name)
 }
 
-// freeName abandons earlier restores to the name, and fails if a topic has it.
-func (r *Restore) freeName(ctx context.Context) (*metadata.StoredState, error) {
+// abandonEarlier ends the other restores to the name.
+func (r *Restore) abandonEarlier(ctx context.Context) error {
 	earlier, err := r.Target.Metadata.TopicRestores(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
+
 	for _, t := range earlier {
 		if t.Topic != r.Name {
 			continue
 		}
 		if err := r.abandon(ctx, t); err != nil {
-			return nil, err
+			return err
 		}
 	}
-
-	state, err := r.Target.Metadata.ReadState(ctx)
-	if err == nil && state.Topics[r.Name] != nil {
-		err = fmt.Errorf("topic %s exists: delete it first, or restore the backup's under another name with --as", r.Name)
-	}
-	return state, err
+	return nil
 }
 
 // abandon ends another run's restore, and has the storage worker delete its data.
@@ -108,8 +105,8 @@ func (r *Restore) checkRecord(ctx context.Context) error {
 	return err
 }
 
-// discard has the storage worker delete the data of this restore, which must not have created its topic. If another
-// process has asked for that already, files may have been written since.
+// discard deletes the data of this restore, which must not have created its topic. If another process has asked for that
+// already, files may have been written since.
 func (r *Restore) discard(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
 	defer cancel()
@@ -117,8 +114,15 @@ func (r *Restore) discard(ctx context.Context) error {
 	if err := r.Target.Metadata.DiscardTopicRestore(ctx, r.record, r.Target.Store.Folder); err != nil {
 		return err
 	}
-	_, err := r.Target.Metadata.EndTopicRestore(ctx, r.record)
-	return err
+	if _, err := r.Target.Metadata.EndTopicRestore(ctx, r.record); err != nil {
+		return err
+	}
+
+	// The worker may take a minute, and Redis may be short of memory.
+	return tiermove.ForEach(ctx, r.source.logs, func(ctx context.Context, l sourceLog) error {
+		ref := refOf(r.topic, l.ref.Partition)
+		return r.Target.Messages.Delete(ctx, r.Target.keys(ref), ref.TopicID())
+	})
 }
 
 // awaitTableName waits while the table of a topic that was just deleted has the name. The restored table would keep a

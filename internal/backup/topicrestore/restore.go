@@ -93,7 +93,7 @@ func (r *Restore) Run(ctx context.Context) (*Result, error) {
 	return &r.result, nil
 }
 
-// prepare makes all checks that need no copying. It changes the cluster only by abandoning earlier attempts.
+// prepare makes all checks that need no copying. It only abandons earlier attempts, and reserves an id.
 func (r *Restore) prepare(ctx context.Context) (err error) {
 	r.source, err = readSource(ctx, r.Backup, r.Topic)
 	if err != nil {
@@ -106,11 +106,18 @@ func (r *Restore) prepare(ctx context.Context) (err error) {
 		return err
 	}
 
-	state, err := r.freeName(ctx)
+	if err := r.abandonEarlier(ctx); err != nil {
+		return err
+	}
+	state, err := r.Target.Metadata.ReadState(ctx)
 	if err != nil {
 		return err
 	}
+
 	r.record, err = r.Target.Metadata.NewTopicRestore(ctx, state, r.Name, r.source.topic.Partitions, r.source.table != nil)
+	if errors.Is(err, metadata.ErrTopicExists) {
+		return fmt.Errorf("topic %s exists: delete it first, or restore the backup's under another name with --as", r.Name)
+	}
 	if err != nil {
 		return err
 	}

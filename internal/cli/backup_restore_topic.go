@@ -91,7 +91,14 @@ func (f *restoreFlags) restoreTopic(
 		}
 	}
 
-	restored, err := direct.RestoreTopic(ctx, c, steps, o, e.err)
+	dir, err := newTemporaryDir(e)
+	if err != nil {
+		return err
+	}
+	restored, err := direct.RestoreTopic(ctx, c, steps, o, dir.Path, e.err)
+	if err := dir.Remove(); err != nil {
+		e.warn(err.Error())
+	}
 	if err != nil && ctx.Err() != nil {
 		return errors.New("the command was interrupted, and has restored no topic")
 	}

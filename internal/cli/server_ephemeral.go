@@ -30,20 +30,26 @@ type addresses struct {
 	DataDir          string `json:"data_dir"`
 }
 
+// newTemporaryDir creates a data directory that ends with this process, after removing those of killed ones.
+func newTemporaryDir(e *env) (*datadir.Temporary, error) {
+	if err := datadir.RemoveLeftovers(); err != nil {
+		e.warn(err.Error())
+	}
+
+	program, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find this program: %w", err)
+	}
+	return datadir.NewTemporary([]string{program, "server", "--" + removeLeftoversFlag})
+}
+
 // serveEphemeral runs a broker whose Redis and tables end with it. It reads a settings file only if one is named.
 func serveEphemeral(ctx context.Context, e *env, file string) (err error) {
 	fixed := []string{"--korvet.broker.enabled=true"} // a worker alone would use the Redis on localhost
 	if err := checkFixed("server --ephemeral", e.settings, fixed); err != nil {
 		return usageError{err}
 	}
-	if err := datadir.RemoveLeftovers(); err != nil {
-		e.warn(err.Error())
-	}
-	program, err := os.Executable()
-	if err != nil {
-		return fmt.Errorf("find this program: %w", err)
-	}
-	dir, err := datadir.NewTemporary([]string{program, "server", "--" + removeLeftoversFlag})
+	dir, err := newTemporaryDir(e)
 	if err != nil {
 		return err
 	}

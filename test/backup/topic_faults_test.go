@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -90,7 +89,7 @@ func TestAKilledRestoreOfATopicIsReportedAndCanBeRepeated(t *testing.T) {
 	if report := s.run("doctor", "--json", "--korvet.http.port=0"); strings.Contains(report, "has not ended") {
 		t.Errorf("doctor reports %s", report)
 	}
-	if left, _ := filepath.Glob(filepath.Join(scratch, "korvet-restore-*")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(scratch, "korvet-*")); len(left) > 0 {
 		t.Errorf("the commands have left %v", left)
 	}
 }
@@ -136,14 +135,6 @@ func TestTheLogsOfAKilledRestoreGiveWayToANewTopic(t *testing.T) {
 	location := backUpLargeTopic(t)
 	redis := redistest.Start(t, "--maxmemory", "32mb")
 	s := ownRedisSite(t, redis, "--korvet.redis.uri="+redis.URI())
-	scratch := t.TempDir()
-	t.Setenv("TMPDIR", scratch)
-	t.Cleanup(func() {
-		dirs, _ := filepath.Glob(filepath.Join(scratch, "korvet-restore-*", "redis"))
-		for _, dir := range dirs {
-			redisproc.Kill(dir)
-		}
-	})
 
 	// The command cannot finish, because it waits for room.
 	cmd := s.command("backup", "restore", location, "--topic", "large")

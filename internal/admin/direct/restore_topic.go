@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/backup"
@@ -16,9 +17,10 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
-// RestoreTopic restores one topic of a backup into the running cluster of the settings. out is as in datadir.Options.
+// RestoreTopic restores one topic of a backup into the running cluster of the settings. It runs a Redis server in
+// dir, which must be empty. out is as in datadir.Options.
 func RestoreTopic(
-	ctx context.Context, c *config.Config, steps *backup.Restoration, o topicrestore.Options, out io.Writer,
+	ctx context.Context, c *config.Config, steps *backup.Restoration, o topicrestore.Options, dir string, out io.Writer,
 ) (*topicrestore.Result, error) {
 	if backend.AwaitsChild(c.Redis) {
 		return nil, errors.New("the broker or its Redis is not running, or its data directory belongs to another user: " +
@@ -40,7 +42,7 @@ func RestoreTopic(
 	defer closeTarget()
 
 	r := &topicrestore.Restore{Options: o, Config: c, Target: target, Progress: steps.Progress}
-	closeBackup, err := openBackup(ctx, steps, r, out)
+	closeBackup, err := openBackup(ctx, steps, r, dir, out)
 	if err != nil {
 		return nil, backup.ExplainDamage(err)
 	}
@@ -82,38 +84,31 @@ func (s *Storage) restoreCluster(c *config.Config) (cluster topicrestore.Cluster
 
 // openBackup loads the backup's snapshot into a temporary Redis server, and gives it to the restore.
 func openBackup(
-	ctx context.Context, steps *backup.Restoration, r *topicrestore.Restore, out io.Writer,
-) (closeAll func(), err error) {
+	ctx context.Context, steps *backup.Restoration, r *topicrestore.Restore, dir string, out io.Writer,
+) (closeAll func(), _ error) {
 	binary, err := redisproc.System(out).Ensure(ctx)
 	if err != nil {
 		return nil, err
 	}
-	dir, err := newScratchDir()
+	if err := steps.ExtractRedis(ctx, dir); err != nil {
+		return nil, fmt.Errorf("copy Redis's files to a temporary directory, which TMPDIR chooses: %w", err)
+	}
+
+	// If the machine runs out of memory, the kernel should end this command or its server, and not the cluster's Redis.
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // Only Linux has the file.
+
+	original := *r.Config
+	original.Namespace = steps.Manifest.Namespace
+	s, _, closeAll, err := loadSnapshot(ctx, &original, steps, binary, dir)
 	if err != nil {
 		return nil, err
 	}
-	closeAll = dir.remove
-	defer func() {
-		if err != nil {
-			closeAll()
-		}
-	}()
 
-	if err := steps.ExtractRedis(ctx, dir.path); err != nil {
-		return closeAll, fmt.Errorf("write Redis's files to %s, which TMPDIR chooses: %w", dir.path, err)
+	if err := s.describeBackup(ctx, steps, r); err != nil {
+		closeAll()
+		return nil, err
 	}
-	original := *r.Config
-	original.Namespace = steps.Manifest.Namespace
-	s, _, closeRedis, err := loadSnapshot(ctx, &original, steps, binary, dir.path)
-	if err != nil {
-		return closeAll, err
-	}
-	closeAll = func() {
-		closeRedis()
-		dir.remove()
-	}
-
-	return closeAll, s.describeBackup(ctx, steps, r)
+	return closeAll, nil
 }
 
 // describeBackup sets the parts of a restore that read the backup. s has loaded its snapshot.

@@ -98,7 +98,7 @@ func TestOverflowLeavesNoAlert(t *testing.T) {
 
 	newTopic(t, b, "events").Produce(t, 4*maxMemory)
 	p.await(fmt.Sprint("korvet_broker_produce_bytes_total >= ", 4*maxMemory))
-	p.await("korvet_redis_memory_used_bytes / korvet_redis_memory_limit_bytes < 0.8 unless on () ALERTS")
+	p.await("korvet_redis_memory_used_bytes / korvet_redis_memory_limit_bytes < 0.8 unless on () " + alertsOfTheBroker)
 	p.expectNone("korvet_storage_overflows_total == 0")
 }
 
@@ -110,7 +110,7 @@ func TestRedisWithoutMaxmemoryIsComparedWithItsMachine(t *testing.T) {
 	p.await("korvet_redis_memory_limit_bytes == 0")
 	p.await("korvet_redis_memory_machine_bytes == " + b.Redis.Info("total_system_memory"))
 	p.await("count_over_time(korvet_redis_memory_used_bytes[1h]) > 2")
-	p.expectNone("ALERTS")
+	p.expectNone(alertsOfTheBroker)
 }
 
 func TestDiskAlertComesBeforeProducersAreSlowedDown(t *testing.T) {
@@ -127,7 +127,7 @@ func TestDiskAlertComesBeforeProducersAreSlowedDown(t *testing.T) {
 			b := harness.Start(t, c.options(disk.DataDir()))
 			topic := newTopic(t, b, "events", tiered, shortLag)
 			p := startPrometheus(t, b)
-			p.await("count(korvet_disk_free_bytes) == 1 unless on () ALERTS")
+			p.await("count(korvet_disk_free_bytes) == 1 unless on () " + alertsOfTheBroker)
 
 			free := disk.Fill(c.free)
 			p.await(fmt.Sprintf(`ALERTS{alertname="KorvetDiskNearlyFull", directory=%q}`, directory))

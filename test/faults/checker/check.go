@@ -1,5 +1,7 @@
 package checker
 
+import "slices"
+
 // place records where a sent record was found.
 type place struct {
 	sent       Sent
@@ -98,12 +100,9 @@ func checkAcked(s Sent, id ID, found []int64, r *Report) {
 		r.add(Lost, s.Partition, s.Offset, id, "acknowledged at this offset")
 		return
 	}
-	for _, o := range found {
-		if o == s.Offset {
-			return
-		}
+	if s.Offset != NoOffset && !slices.Contains(found, s.Offset) {
+		r.add(Misplaced, s.Partition, s.Offset, id, "acknowledged at this offset, found at %v", found)
 	}
-	r.add(Misplaced, s.Partition, s.Offset, id, "acknowledged at this offset, found at %v", found)
 }
 
 // checkOrder checks the order of each record's first appearance. No record of a plain producer may precede one that

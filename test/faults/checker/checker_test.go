@@ -114,6 +114,11 @@ func TestEveryFaultIsReported(t *testing.T) {
 		{"an acknowledgement named another offset", func(r *Run) {
 			r.Producers[0].Sent[1].Offset = 1
 		}, []Kind{Misplaced}},
+		{"a record that was acknowledged without an offset is lost", func(r *Run) {
+			r.Producers[0].Sent[1].Offset = NoOffset
+			r.Producers[1].Sent[3].Offset = NoOffset
+			r.Final[1] = r.Final[1][:1]
+		}, []Kind{Lost}},
 		{"a gap between offsets", func(r *Run) {
 			r.Final[1][1].Offset = 2
 			r.Producers[1].Sent[3].Offset = 2

@@ -20,6 +20,10 @@ const (
 	Acked                  // it has to be in the log at its Offset
 )
 
+// NoOffset is the offset of a record whose acknowledgement named none. librdkafka reports that for a batch of which it
+// learns only from the success of the next one.
+const NoOffset = -1
+
 // Sent is one record of a producer's history.
 type Sent struct {
 	Partition int32
@@ -27,7 +31,7 @@ type Sent struct {
 	Key       string // only on a compacted topic
 	Digest    uint64 // of key, value, headers and timestamp
 	Outcome   Outcome
-	Offset    int64 // as acknowledged; only with Acked
+	Offset    int64 // as acknowledged, or NoOffset; only with Acked
 }
 
 // Producer is the history of one producer, in the order in which it sent.

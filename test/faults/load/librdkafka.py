@@ -7,13 +7,17 @@ import threading
 
 from confluent_kafka import Consumer, Producer
 
+NO_OFFSET = -1  # checker.NoOffset
+
 role, brokers, topic = sys.argv[1:]
 # Everything else is the default, so the plain producer has no idempotence and never waits for a response.
 settings = {"bootstrap.servers": brokers, "reconnect.backoff.max.ms": 500}
 
 
 def report(message, error, number=0):
-    outcome = {"Number": number, "Partition": message.partition(), "Offset": message.offset()}
+    # A record that was acknowledged only by the success of a later batch has no offset.
+    offset = NO_OFFSET if message.offset() is None else message.offset()
+    outcome = {"Number": number, "Partition": message.partition(), "Offset": offset}
     print(json.dumps(outcome | {"Error": str(error or "")}), flush=True)
 
 

@@ -10,6 +10,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Rows of groups. Each is tried with the classic protocol and, where the client has it, with the consumer protocol.
@@ -29,7 +32,8 @@ const (
 	groupPartitions = 6
 	// shortSession is the smallest session timeout that brokers allow by default.
 	shortSession = 6 * time.Second
-	// longSession leaves a static member time to come back.
+	// longSession leaves a static member time to come back, however slowly its JVM starts. A member of the consumer
+	// protocol cannot choose its session, so this is the broker's setting too.
 	longSession = 2 * time.Minute
 	// groupTimeout bounds a scenario. Reaching it is a failure.
 	groupTimeout = 5 * time.Minute
@@ -176,8 +180,30 @@ func (r *groupRun) startSettled(ctx context.Context, change func(name string, o 
 	return members, nil
 }
 
+// useDefaultSession gives a group of the consumer protocol Kafka's default session, which is also the shortest allowed.
+func (r *groupRun) useDefaultSession(ctx context.Context) error {
+	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+		ResourceName: r.group,
+		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "consumer.session.timeout.ms", Value: new("45000")}},
+	}}
+
+	response, err := request.RequestWith(ctx, r.suite.producer)
+	if err != nil {
+		return fmt.Errorf("set the group's session: %w", err)
+	}
+	return kerr.ErrorForCode(response.Resources[0].ErrorCode)
+}
+
 // comeAndGo checks that no record is lost when three members join, one leaves and one is killed.
 func comeAndGo(ctx context.Context, t *testing.T, r *groupRun) error {
+	if r.prefix == consumerProtocol {
+		if err := r.useDefaultSession(ctx); err != nil {
+			return err
+		}
+	}
+
 	r.feed.run(t)
 	members, err := r.startSettled(ctx, nil, "a", "b", "c")
 	if err := r.step(rowJoin, err); err != nil {

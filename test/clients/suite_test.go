@@ -75,7 +75,7 @@ func newSuite(t *testing.T) *suite {
 	if err != nil {
 		t.Fatalf("load data: %v", err)
 	}
-	broker := harness.Start(t, harness.Options{})
+	broker := harness.Start(t, harness.Options{Args: []string{"--korvet.broker.group-consumer-session-timeout-ms=" + longSession.String()}})
 	addr := broker.Addr
 	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {

@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # Sourced by the other scripts.
 
+# Tests run with a temporary home directory, but package managers need the user's settings and caches.
+HOME=${KORVET_TEST_USER_HOME:-$HOME}
+
 # need PROGRAM PACKAGE: the program is in PATH, or apt-get brings it; where that cannot be, says what to install.
 need() {
   command -v "$1" >/dev/null || install_package "$2" "$1"

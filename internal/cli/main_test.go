@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/util/testhome"
 )
 
 // asKorvet makes the test binary the korvet command.
@@ -37,17 +37,7 @@ func TestMain(m *testing.M) {
 		os.Exit(Run(os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 	}
 
-	// Commands that run in this process must not find the data or the demo of the user who runs the tests.
-	data, err := os.MkdirTemp("", "korvet-data-")
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer func() { _ = os.RemoveAll(data) }()
-	if err := os.Setenv("XDG_DATA_HOME", data); err != nil {
-		log.Fatal(err)
-	}
-
-	m.Run()
+	testhome.Run(m)
 }
 
 func skipIfShort(t *testing.T) {

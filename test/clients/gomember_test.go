@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/util/testhome"
 )
 
 // goMemberVariable makes the test binary run as a group member. Its value is the client's name and the broker's
@@ -29,7 +31,7 @@ var goMembers = map[string]func(context.Context, string, memberOptions, *memberL
 func TestMain(m *testing.M) {
 	name, addr, isMember := strings.Cut(os.Getenv(goMemberVariable), "@")
 	if !isMember {
-		os.Exit(m.Run())
+		os.Exit(testhome.Run(m))
 	}
 	if err := runMember(name, addr); err != nil {
 		fmt.Printf("error %q\n", err.Error())

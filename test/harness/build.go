@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,19 +13,8 @@ import (
 	"github.com/korvet-io/korvet/internal/util/testcache"
 )
 
-const profileVariable = "KORVET_PROFILE"
-
-// Environ returns the environment for a binary that may be a release, which would refuse profileVariable.
-func Environ() []string {
-	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, profileVariable+"=") })
-}
-
-// build returns the path of the korvet binary to test. A test process builds it once. It also keeps the commands that
-// the process starts from reading the user's profiles.
+// build returns the path of the korvet binary to test. A test process builds it once.
 var build = sync.OnceValues(func() (string, error) {
-	if err := os.Setenv(profileVariable, "none"); err != nil {
-		return "", err
-	}
 	if path := os.Getenv("KORVET_TEST_BINARY"); path != "" {
 		return path, nil
 	}

@@ -13,7 +13,6 @@ func DuckDB(t testing.TB) []string {
 	if testing.Short() {
 		t.Skip("needs DuckDB")
 	}
-	Binary(t) // the go command needs the real home folder
 	home := filepath.Join(install(t, "readers", "cli"), "cli")
 	return []string{"HOME=" + home, "PATH=" + filepath.Join(home, "bin") + string(os.PathListSeparator) + os.Getenv("PATH")}
 }

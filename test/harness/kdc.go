@@ -158,7 +158,7 @@ func (k *KDC) serverEnv() []string {
 func (k *KDC) run(program string, args ...string) {
 	k.t.Helper()
 	cmd := exec.Command(filepath.Join(k.prefix, program), args...)
-	cmd.Env = append(Environ(), k.serverEnv()...)
+	cmd.Env = append(cmd.Environ(), k.serverEnv()...)
 
 	out, err := cmd.CombinedOutput()
 	if err != nil {

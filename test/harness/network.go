@@ -221,7 +221,7 @@ func ip(namespace string, commands ...string) error {
 
 func runTool(input, name string, args ...string) error {
 	cmd := exec.Command(name, args...)
-	cmd.Env = append(Environ(), "LC_ALL=C")
+	cmd.Env = append(cmd.Environ(), "LC_ALL=C")
 	cmd.Stdin = strings.NewReader(input)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%v: %w: %s%s", cmd, err, out, input)

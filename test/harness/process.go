@@ -75,7 +75,7 @@ func (p *process) spawn() error {
 	}
 	defer func() { _ = out.Close() }()
 	cmd := exec.Command(p.binary, p.args...)
-	cmd.Env = append(Environ(), p.env...)
+	cmd.Env = append(cmd.Environ(), p.env...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = EndWithParent()
 	if err := cmd.Start(); err != nil {

@@ -54,7 +54,7 @@ func startFileCopy(t *testing.T, topics ...string) *fileCopy {
 		dir: t.TempDir(), copyDir: t.TempDir(), sent: map[string][]*kgo.Record{}, lost: map[string]offsetset.Set{},
 		afterRedis: map[*kgo.Record]bool{},
 	}
-	c.sqlEnv = append(harness.Environ(), harness.DuckDB(t)...)
+	c.sqlEnv = append(os.Environ(), harness.DuckDB(t)...)
 	c.settings = []string{
 		"--korvet.redis.child=true", "--korvet.redis.data-dir=" + c.dir, "--korvet.storage.remote.path=file://" + c.dir + "/tier",
 	}

@@ -145,7 +145,6 @@ func run(t *testing.T, binary string, args ...string) (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, args...)
 	if binary != harness.Binary(t) {
-		cmd.Env = harness.Environ()
 	}
 	out, err := cmd.CombinedOutput()
 	return string(out), err

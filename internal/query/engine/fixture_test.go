@@ -14,12 +14,13 @@ import (
 	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/util/testhome"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
 func TestMain(m *testing.M) {
 	confine.Enter()
-	os.Exit(m.Run())
+	os.Exit(testhome.Run(m))
 }
 
 // endless is a query that needs little memory and does not end.

@@ -8,10 +8,13 @@ import (
 	"syscall"
 )
 
+// Variable names another folder for the cache.
+const Variable = "KORVET_TEST_CACHE"
+
 // Program returns the path of a program, given its name relative to the cache. If it is missing, build must write it to
 // the path that it gets, which has the same base name. A build that fails or is interrupted is repeated by the next call.
 func Program(name string, build func(path string) error) (string, error) {
-	cache, err := dir()
+	cache, err := Dir()
 	if err != nil {
 		return "", err
 	}
@@ -29,8 +32,9 @@ func Program(name string, build func(path string) error) (string, error) {
 	return program, nil
 }
 
-func dir() (string, error) {
-	if dir := os.Getenv("KORVET_TEST_CACHE"); dir != "" {
+// Dir returns the cache's folder, which may not exist yet.
+func Dir() (string, error) {
+	if dir := os.Getenv(Variable); dir != "" {
 		return dir, nil
 	}
 	user, err := os.UserCacheDir()

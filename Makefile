@@ -72,8 +72,9 @@ test-system: redis ## the slower tests of the remote tier, the storage worker an
 	scripts/test.sh system
 
 .PHONY: test-rest
-test-rest: deps ## what test-all adds to test: test-system, foreign clients, S3, engines, ecosystem and faults
-	scripts/test.sh rest
+test-rest: deps ## after test, what test-all adds to test: test-system, foreign clients, S3, engines, ecosystem and faults
+	scripts/test.sh system
+	scripts/test.sh skipped all-suites
 
 .PHONY: test-all
 test-all: test test-rest ## every test but the long forms and test-deployed

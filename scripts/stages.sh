@@ -2,17 +2,44 @@
 # Sourced by .ci/run: runs stages, and reports their times and failures.
 
 results=$PWD/.cache/ci
-rm -rf "$results"
-mkdir -p "$results"
-export KORVET_TEST_TIMES=$results/packages
-touch "$KORVET_TEST_TIMES"
+export KORVET_TEST_RESULTS=$results
+
+# tree_hash identifies the content of the checkout, with its uncommitted and new files.
+tree_hash() {
+  {
+    git rev-parse 'HEAD^{tree}'
+    git diff --binary HEAD
+    git ls-files --others --exclude-standard
+    git ls-files --others --exclude-standard | git hash-object --stdin-paths
+  } | git hash-object --stdin
+}
+
+# begin_results LEVEL CONTINUES removes the results of the last run, unless this one continues it on the same tree.
+begin_results() {
+  local run last=''
+  run="$1 $(tree_hash)"
+  if [[ -f $results/run ]]; then last=$(<"$results/run"); fi
+
+  if $2 && [[ $last != "$run" ]]; then echo '== The last run had other files or another level, so all stages run'; fi
+  if ! $2 || [[ $last != "$run" ]]; then rm -rf "$results"; fi
+
+  mkdir -p "$results"
+  echo "$run" >"$results/run"
+  : >"$results/stages"
+  touch "$results/tests"
+}
 
 # stage NAME COMMAND... runs a command and records its output, times and exit status. It succeeds even if the command fails.
 stage() {
   local name=$1 began=$SECONDS status=0 TIMEFORMAT='%0R %0U %0S'
   shift
+  if passed "$name"; then
+    echo "== $name passed in an earlier run"
+    return
+  fi
+
   touch "$results/$name.log"
-  { time KORVET_TEST_STAGE=$name "$@" 2>&1 | tee "$results/$name.log"; } 2>"$results/$name.time" || status=$?
+  { time "$@" 2>&1 | tee "$results/$name.log"; } 2>"$results/$name.time" || status=$?
   echo "$began $(tail -n 1 "$results/$name.time") $name $status" >>"$results/stages"
   if ((status == 0)); then
     touch "$results/$name.passed"
@@ -34,9 +61,14 @@ required() {
 
 report_times() {
   echo
-  echo '== Packages, slowest first'
-  printf '%7s %7s  %-12s %s\n' 'wall s' 'CPU s' stage package
-  sort -rn "$KORVET_TEST_TIMES" | awk '/^[0-9]/ { printf "%7d %7d  %-12s %s\n", $1, $2 + $3, $4, $5 }'
+  echo '== The slowest tests'
+  printf '%7s %7s  %s\n' 'wall s' 'CPU s' test
+  sort -rnk 2 "$results/tests" | awk 'NR <= 40 { printf "%7d %7d ", $2, $3; $1 = $2 = $3 = ""; print substr($0, 3) }'
+  echo
+  echo '== The packages with the most CPU time'
+  printf '%7s %7s  %s\n' 'wall s' 'CPU s' package
+  awk '{ wall[$4] += $2; cpu[$4] += $3 } END { for (p in cpu) printf "%7d %7d  %s\n", wall[p], cpu[p], p }' "$results/tests" |
+    sort -rnk 2 | awk 'NR <= 30'
   echo
   echo '== Stages'
   printf '%7s %7s %7s  %s\n' 'from s' 'wall s' 'CPU s' stage

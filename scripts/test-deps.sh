@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the tests use and this machine lacks: redis-server, redis-cli, kcat, Chromium, the clients of other languages, the systems that stand on Kafka
 # and the engines that read its tables.
+# With the argument "full", it adds what the slow suites would otherwise install while other tests run.
 # Where it cannot, it says what to install.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -20,3 +21,10 @@ test/clients/install.sh >/dev/null
 for system in kafka spark rsyslog; do test/ecosystem/install.sh "$system" >/dev/null; done
 for part in engines cli data serializers; do test/readers/install.sh "$part" >/dev/null; done
 scripts/deploy-tools.sh
+
+if [[ ${1:-} == full ]]; then
+  for part in debezium rest spark; do test/readers/install.sh "$part" >/dev/null; done
+  for system in flink mirrormaker; do test/ecosystem/install.sh "$system" >/dev/null; done
+  scripts/kerberos.sh >/dev/null
+  for store in garage seaweedfs minio azurite adlfs hadoop; do test/stores/install.sh "$store" >/dev/null; done
+fi

@@ -1,35 +1,24 @@
 #!/usr/bin/env bash
-# test.sh PART... runs parts of the tests, one after another. quick and rest together run every test once, but test/deployed.
-#   quick        internal/ and test/layout with -short, except for the packages of system
-#   rest         these parts, whose names `list` prints:
-#     system     with -short, the slow packages: the remote tier, the storage worker, the commands and test/production
-#     skipped    what the last runs of quick and system skipped
-#     SUITE      a directory in test/, such as faults
-#   main-job     on real servers: from a producer to a query, a small Redis, a crashed primary, a backup and the releases' data
-#   apps         the applications in examples/ that need nothing beyond `make deps`
-#   race         the concurrent packages with the race detector
-#   race-model   test/model with the race detector
-#   newer-redis  what Debian's Redis cannot show
-#   compile      no test, but what they would compile: themselves, the race build, the S3 server and the releases
-# If KORVET_TEST_TIMES names a file, no result comes from Go's cache, and each package appends its times to the file.
+# test.sh [-count N] PART... runs parts of the tests side by side, N times. test/runner/plan.go has their lists.
+#   system          with -short, the slow packages: the remote tier, the storage worker, the commands and test/production
+#   race            the concurrent packages with the race detector
+#   core            what every change must pass of the suites
+#   SUITE           a directory in test/, such as faults
+#   PACKAGE:REGEXP  single tests, such as test/faults:Soak
+#   all-suites      every suite but production and deployed
+#   skipped         what the last runs of quick and system skipped
+#   race-broker     the race detector on a whole broker, on the packages that wire it, and on test/model
+#   newer-redis     what Debian's Redis cannot show
+# test.sh quick runs internal/ and test/layout with -short, except for the packages of system.
+# test.sh compile PART... runs no test, but builds what quick and the parts need, with the S3 server and the releases.
+# quick, system, skipped and all-suites together run every test once, but test/deployed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-# In each list the slowest packages come first.
-quick=(./internal/{storage/{partition,redisstream},app,redis/...} ./{cmd,internal}/... ./test/layout)
-system=(
-  ./test/production ./internal/{iceberg/tables/...,cli,storage/live,migrate/...,objstore,tiermove}
-  ./internal/{storage/{worker/...,remote,segmentevents,tornwrite},recovery,erasure,health/inspect,iceberg/extcatalog}
-  ./internal/{admin/{doctor,erase},backend,datadir}
-)
-concurrent=(
-  ./internal/storage/{partition,redisstream,worker,remote,pressure,batchcache,dictionary,l0}
-  ./internal/{util/{buffer,netio},kafka/...,coordinator/{groupcoord,txncoord},metadata,redis/{redisconn,redisio,mailbox},security/...,web/console}
-)
-# These tags leave out the largest dependencies, which only system and the suites need. That halves the time to link a
-# test, and spares the race detector its own build of them.
-lean='-tags=disable_grpc_modules,noclouds,nocatalogs'
-race=(-race "$lean")
+if (($# == 0)); then
+  sed -n '2,/^[^#]/s/^# //p' scripts/test.sh >&2
+  exit 2
+fi
 
 # The go commands of this script share the build cache of the Makefile's.
 GOFLAGS=$(make -s --no-print-directory goflags)
@@ -38,12 +27,11 @@ export GOFLAGS
 # Released buffers are overwritten, so that a later use fails a test.
 export KORVET_TEST_POISON_BUFFERS=1
 
-# go_test gives the compiler and the linker a lower priority than the tests, which have timeouts. `make lint` runs vet.
-go_test() {
-  local timed=()
-  if [[ -n ${KORVET_TEST_TIMES:-} ]]; then timed=(-count 1 -exec "'$PWD/scripts/time-package.sh'"); fi
-  go test -vet=off -timeout 60m -toolexec 'env GOGC=400 nice -n 5' ${timed[@]+"${timed[@]}"} "$@"
-}
+runner=$PWD/.cache/bin/runner
+go build -buildvcs=false -o "$runner" ./test/runner
+
+# These tags leave out the largest dependencies, which halves the time to link a test.
+lean=-tags=disable_grpc_modules,noclouds,nocatalogs
 
 # summarize reduces the output of go test -v to one line for each package that passed. Of a package that failed, it
 # leaves out what its passing tests logged.
@@ -58,112 +46,37 @@ summarize() {
     END { show() }'
 }
 
-# run_short NAME ARGUMENT... runs tests with -short, and keeps their whole output in .cache/NAME.log. Most of them wait
-# for servers, so more packages run at once than two cores suggest. -s saves the linker the symbol table.
-run_short() {
-  local log=.cache/$1.log status=0
-  shift
-  mkdir -p .cache
+# quick_packages prints the slowest packages first.
+quick_packages() {
+  go list ./internal/{storage/{partition,redisstream},app,redis/...} ./{cmd,internal}/... ./test/layout |
+    grep -vxF "$("$runner" packages system)"
+}
+
+# run_quick uses go test, which repeats only the tests that a change affects, and keeps the whole output for skipped.
+# Most tests wait for servers, so more packages run at once than two cores suggest. The compiler and the linker get a lower
+# priority than the tests, which have timeouts. -s saves the linker the symbol table, and `make lint` runs vet.
+run_quick() {
+  local log=.cache/quick.log packages uncached=() status=0
+  packages=$(quick_packages)
+  if [[ -n ${KORVET_TEST_RESULTS:-} ]]; then uncached=(-count 1); fi
+
   rm -f "$log"
-  go_test -p 4 -short -v -ldflags=-s "$@" | tee "$log.partial" | summarize || status=$?
+  # shellcheck disable=SC2086 # import paths have no spaces
+  KORVET_TEST_ROOT=$PWD go test "$lean" -p 4 -short -v -vet=off -ldflags=-s -timeout 30m ${uncached[@]+"${uncached[@]}"} \
+    -toolexec 'env GOGC=400 nice -n 5' -exec "'$runner' exec" $packages | tee "$log.partial" | summarize || status=$?
   mv "$log.partial" "$log"
   return "$status"
 }
 
-quick_packages() { go list "${quick[@]}" | grep -vxF "$(go list "${system[@]}")"; }
-
-run_quick() {
-  local packages
-  packages=$(quick_packages)
-  # shellcheck disable=SC2086 # import paths have no spaces
-  run_short quick "$lean" $packages
-}
-
-run_system() { run_short system "${system[@]}"; }
-
-# run_skipped runs the tests that the last runs of quick and system skipped, in whole or in part.
-run_skipped() {
-  local logs=(.cache/{system,quick}.log) names packages status=0
-  [[ -f .cache/quick.log ]] || run_quick || status=$?
-  [[ -f .cache/system.log ]] || run_system || status=$?
-  names=$(sed -nE 's/^ *--- SKIP: (Test[^ /]+).*/\1/p' "${logs[@]}" | sort -u | paste -sd '|' -)
-  packages=$(awk '/^ *--- SKIP: Test/ { skipped = 1 } /^(ok +|FAIL)\t/ { if (skipped) print $2; skipped = 0 }' "${logs[@]}")
-  # shellcheck disable=SC2086 # import paths have no spaces
-  go_test -p 1 -parallel 4 -run "^($names)\$" $packages || status=$?
-  return "$status"
-}
-
-# list_rest prints the parts that complete a quick run. It finds the suites in the tree, so that a new one is not left out.
-list_rest() {
-  echo system
-  echo skipped
-  find test -name '*_test.go' | grep -vE '^test/(production|layout|deployed)/[^/]+$' | cut -d / -f 2 | sort -u
-}
-
 # compile fills the caches, so that no test competes with a compiler. go list -export compiles tests without linking them.
 compile() {
-  GOGC=400 go list -export -test ./... github.com/twmb/franz-go/pkg/{kgo,kadm} >/dev/null
   quick_packages | GOGC=400 xargs go list -export -test "$lean" >/dev/null
-  GOGC=400 go list -export -test "${race[@]}" "${concurrent[@]}" ./test/model >/dev/null
+  "$runner" compile "$@"
   go run ./test/harness/cmd/prepare
 }
 
-run_main_job() {
-  go_test -run '^TestMainJob$' ./test/readers
-  go_test "$lean" -run 'Guard|Exact|AfterManyRows' ./internal/query/engine
-  go_test -run '^TestMoreThanRedisHoldsPassesThroughBothTiers$' ./test/production
-  go_test -run '^TestWritesGoOnWhenThePrimaryCrashes$' ./test/replicated
-  go_test -run '^TestABackupUnderTrafficIsRestoredAtAnotherPath$' ./test/backup
-  go_test -run '^TestFormat.*OpensWhole$' ./test/upgrade
-}
-
-# Debian's Redis has no WAITAOF. volatile-lru is the eviction policy of the large hosted services.
-run_newer_redis() {
-  local oldest older newer newest valkey server status=0
-  oldest=$(scripts/redis-versions.sh install 6.2)
-  older=$(scripts/redis-versions.sh install 7.0)
-  newer=$(scripts/redis-versions.sh install 7.4)
-  newest=$(scripts/redis-versions.sh install 8.8)
-  valkey=$(scripts/redis-versions.sh install valkey-9.1)
-  for server in "$oldest" "$older" "$newer" "$newest" "$valkey"; do
-    KORVET_TEST_REDIS_SERVER=$server go_test ./internal/storage/tornwrite || status=$?
-  done
-  KORVET_TEST_REDIS_SERVER=$newer go_test -run WaitAOF ./test/production ./test/replicated || status=$?
-  KORVET_TEST_REDIS_SERVER=$newest KORVET_TEST_REDIS_POLICY=volatile-lru \
-    go_test -run '^(TestMainJob|TestNoKeyCanBeEvicted|TestWritesGoOnWhenThePrimaryCrashes)$' \
-    ./test/readers ./test/production ./test/replicated || status=$?
-  KORVET_TEST_REDIS_UPGRADES="$older:$newest $older:$valkey" \
-    go_test -parallel 1 -run '^TestRedisUpgrade' ./test/replicated || status=$?
-  KORVET_TEST_REDIS_UPGRADES="$oldest:$newer $valkey:$newest $newest:$valkey" \
-    go_test -run '^TestRedisUpgradeCannotBeUndone' ./test/replicated || status=$?
-  KORVET_TEST_REDIS_UPGRADES="$oldest:$newer $older:$newest $older:$valkey" \
-    go_test -run '^TestABackupNeedsARedis' ./test/backup || status=$?
-  return "$status"
-}
-
-usage() {
-  sed -n '2,/^[^#]/s/^# //p' scripts/test.sh >&2
-  exit 2
-}
-
-(($#)) || usage
-for part in "$@"; do
-  case $part in
-    quick) run_quick ;;
-    system) run_system ;;
-    rest) list_rest | xargs -n 1 scripts/test.sh ;;
-    list) list_rest ;;
-    skipped) run_skipped ;;
-    main-job) run_main_job ;;
-    apps) go_test -skip Debezium ./test/examples ;;
-    race) go_test -p 2 -short "${race[@]}" "${concurrent[@]}" ;;
-    race-model) go_test -short "${race[@]}" ./test/model ;;
-    newer-redis) run_newer_redis ;;
-    compile) compile ;;
-    faults | replicated) go_test -p 1 -parallel 1 "./test/$part/..." ;; # each of these tests needs the machine to itself
-    *)
-      [[ -n $part && -d test/$part ]] || usage
-      go_test -p 1 "./test/$part/..."
-      ;;
-  esac
-done
+case $1 in
+  quick) run_quick ;;
+  compile) compile "${@:2}" ;;
+  *) exec "$runner" "$@" ;;
+esac

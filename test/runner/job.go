@@ -1,0 +1,63 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// job is one process of a test binary.
+type job struct {
+	selection
+	test string   // a top-level test, or empty for all tests of the package
+	env  []string // what the variant adds to the environment
+}
+
+// String names the job, such as "test/faults TestSoak" or "internal/metadata (race)".
+func (j job) String() string {
+	name := strings.TrimSpace(j.pkg + " " + j.test)
+	if j.variant.name == "" {
+		return name
+	}
+	return name + " (" + j.variant.name + ")"
+}
+
+func (j job) logFile() string {
+	name := strings.NewReplacer("/", "-", " ", ".", "(", "", ")", "").Replace(j.String())
+	return filepath.Join(binaries, "logs", name+".log")
+}
+
+func (j job) run() outcome {
+	binary, err := filepath.Abs(j.binary().path())
+	if err != nil {
+		return outcome{err: err}
+	}
+	if err := os.MkdirAll(filepath.Dir(j.logFile()), 0o755); err != nil {
+		return outcome{err: err}
+	}
+	output, err := os.Create(j.logFile())
+	if err != nil {
+		return outcome{err: fmt.Errorf("create log: %w", err)}
+	}
+	defer func() { _ = output.Close() }()
+
+	cmd := exec.Command(binary, j.arguments()...)
+	cmd.Dir = j.pkg
+	cmd.Env = append(cmd.Environ(), j.env...)
+	cmd.Stdout = output
+	cmd.Stderr = output
+	return runGuarded(cmd)
+}
+
+func (j job) arguments() []string {
+	args := []string{"-test.v", "-test.paniconexit0", "-test.timeout=30m"}
+	if j.test != "" {
+		args = append(args, "-test.run=^"+j.test+"$")
+	}
+	if j.variant.short {
+		args = append(args, "-test.short")
+	}
+	return args
+}

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+)
+
+// systemPackages are too slow for `make test`. Their tests run with -short, and the part "skipped" adds the others.
+var systemPackages = []string{
+	"./test/production", "./internal/admin/doctor", "./internal/admin/erase", "./internal/backend", "./internal/cli",
+	"./internal/datadir", "./internal/erasure", "./internal/health/inspect", "./internal/iceberg/extcatalog",
+	"./internal/iceberg/tables/...", "./internal/migrate/...", "./internal/objstore", "./internal/recovery",
+	"./internal/storage/live", "./internal/storage/remote", "./internal/storage/segmentevents",
+	"./internal/storage/tornwrite", "./internal/storage/worker/...", "./internal/tiermove",
+}
+
+// concurrentPackages run with the race detector on every change.
+var concurrentPackages = []string{
+	"./internal/coordinator/groupcoord", "./internal/coordinator/txncoord", "./internal/kafka/...", "./internal/metadata",
+	"./internal/redis/mailbox", "./internal/redis/redisconn", "./internal/redis/redisio", "./internal/security/...",
+	"./internal/storage/batchcache", "./internal/storage/dictionary", "./internal/storage/l0",
+	"./internal/storage/partition", "./internal/storage/pressure", "./internal/storage/redisstream",
+	"./internal/storage/remote", "./internal/storage/worker", "./internal/util/buffer", "./internal/util/netio",
+	"./internal/web/console",
+}
+
+// brokerPackages run with the race detector in the full level.
+var brokerPackages = []string{
+	"./internal/app", "./internal/backup/...", "./internal/peers/...", "./internal/redis/redisproc", "./test/model",
+}
+
+// needClouds are the packages whose tests use Azure, GCS, HDFS or an external catalog in their own process.
+var needClouds = []string{
+	"internal/backend", "internal/cli", "internal/iceberg/extcatalog", "internal/objstore", "internal/storage/remote",
+	"test/stores",
+}
+
+// core is what every change must pass of the suites. A test joins it after `scripts/test.sh -count 10 core` has passed.
+var core = []selection{
+	{"test/conformance", "", plain},
+	{"test/documents", "", plain},
+	{"test/model", "", plain},
+	{"test/runner", "", plain},
+	{"test/sim", "", plain},
+	{"test/examples", "^TestEachOrderGetsOneInvoice|^TestPythonEvents", plain},
+	{"test/upgrade", "^TestFormat.*OpensWhole$", plain},
+	{"test/production", "^TestMoreThanRedisHoldsPassesThroughBothTiers$", plain},
+	{"test/readers", "^TestMainJob$", plain},
+	{"internal/query/engine", "Guard|Exact|AfterManyRows", plain},
+	{"test/replicated", "^TestWritesGoOnWhenThePrimaryCrashes$", plain},
+	{"test/backup", "^TestABackupUnderTrafficIsRestoredAtAnotherPath$", plain},
+}
+
+// onRaceBroker are the main job, a failover and a backup, on a korvet that is built with the race detector.
+var onRaceBroker = []selection{
+	{"test/production", "^TestMoreThanRedisHoldsPassesThroughBothTiers$", raceBroker},
+	{"test/replicated", "^TestWritesGoOnWhenThePrimaryCrashes$", raceBroker},
+	{"test/backup", "^TestABackupUnderTrafficIsRestoredAtAnotherPath$", raceBroker},
+}
+
+// onOtherRedis selects what Debian's Redis cannot show. That one has no WAITAOF, and volatile-lru is the eviction policy
+// of the large hosted services.
+func onOtherRedis() []selection {
+	newer := onRedis("7.4")
+	hosted := onRedis("8.8", "KORVET_TEST_REDIS_POLICY=volatile-lru")
+	selected := []selection{
+		{"test/production", "WaitAOF", newer},
+		{"test/replicated", "WaitAOF", newer},
+		{"test/readers", "^TestMainJob$", hosted},
+		{"test/production", "^TestNoKeyCanBeEvicted$", hosted},
+		{"test/replicated", "^TestWritesGoOnWhenThePrimaryCrashes$", hosted},
+		{"test/replicated", "^TestRedisUpgrade", redisUpgrades("7.0:8.8", "7.0:valkey-9.1")},
+		{"test/replicated", "^TestRedisUpgradeCannotBeUndone", redisUpgrades("6.2:7.4", "valkey-9.1:8.8", "8.8:valkey-9.1")},
+		{"test/backup", "^TestABackupNeedsARedis", redisUpgrades("6.2:7.4", "7.0:8.8", "7.0:valkey-9.1")},
+	}
+	for _, version := range []string{"6.2", "7.0", "7.4", "8.8", "valkey-9.1"} {
+		selected = append(selected, selection{"internal/storage/tornwrite", "", onRedis(version)})
+	}
+	return selected
+}
+
+// heavy matches the names of the jobs that start a JVM, a browser or a compiler.
+var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|tools)\b|Debezium|HDFS|RESTCatalog`)
+
+func (j job) isHeavy() bool { return heavy.MatchString(j.String()) }
+
+// longest are the jobs that take more than a minute, longest first. They start first, so that a phase does not end with
+// one of them alone. The report of .ci/run has the times.
+var longest = []string{
+	"test/readers TestMainJob",
+	"test/production (short)",
+}
+
+// rank is a job's place in longest. All other jobs share the last place.
+func (j job) rank() int {
+	if i := slices.Index(longest, j.String()); i >= 0 {
+		return i
+	}
+	return len(longest)
+}

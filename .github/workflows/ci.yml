@@ -1,11 +1,10 @@
-# What every change must pass. The release workflow calls it too.
+# What every change must pass.
 name: CI
 
 on:
   pull_request:
   push:
     branches: [main]
-  workflow_call:
 
 permissions:
   contents: read
@@ -29,5 +28,7 @@ jobs:
         uses: actions/upload-artifact@v6
         with:
           name: logs
-          path: .cache/ci
+          path: |
+            .cache/ci
+            .cache/tests/logs
           include-hidden-files: true

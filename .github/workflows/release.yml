@@ -1,4 +1,4 @@
-# Publishes the packages, their checksums and the image of a tag such as v0.7.0.
+# Publishes the packages, their checksums and the image of a tag such as v0.7.0, once every test has passed.
 name: Release
 
 on:
@@ -9,11 +9,11 @@ permissions:
   contents: read
 
 jobs:
-  ci:
-    uses: ./.github/workflows/ci.yml
+  full:
+    uses: ./.github/workflows/full.yml
 
   publish:
-    needs: ci
+    needs: full
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     permissions:

@@ -11,22 +11,7 @@ permissions:
 
 jobs:
   full:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          fetch-depth: 0 # the tests build the earlier releases from the history
-          persist-credentials: false
-      - uses: ./.github/actions/setup
-      # The fault suites need root for their network namespaces and disks.
-      - run: sudo env "PATH=$PATH" .ci/run full
-      - if: failure()
-        uses: actions/upload-artifact@v6
-        with:
-          name: logs
-          path: .cache/ci
-          include-hidden-files: true
+    uses: ./.github/workflows/full.yml
 
   vulnerabilities:
     runs-on: ubuntu-24.04

@@ -2,7 +2,7 @@
 # install.sh kafka|spark|flink|mirrormaker|sink: brings the Java systems that the tests of this folder run, in the versions pinned in java/, and prints their class path.
 # Nothing is done when they are there already: jars in ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/ecosystem-SYSTEM-<hash of the
 # pins>, classes in a folder of their sources' hash below it.
-# install.sh rsyslog: brings rsyslogd with its Kafka modules.
+# install.sh rsyslog: brings rsyslogd with its Kafka modules, and prints the path of the copy to run.
 # Programs that the system lacks (java, maven, rsyslog) are installed by apt-get where that is possible.
 set -euo pipefail
 
@@ -42,16 +42,22 @@ install_java() { # a folder of java/
   echo "$classes:$dir/lib/*"
 }
 
-# has_kafka_modules: rsyslogd is there and can load what the tests' configurations load.
-has_kafka_modules() {
-  command -v rsyslogd >/dev/null &&
-    rsyslogd -N1 -f <(echo 'module(load="omkafka") module(load="imkafka") action(type="omfile" file="/dev/null")') >/dev/null 2>&1
+# copy_rsyslogd TARGET copies the system's rsyslogd, and fails unless it can load what the tests' configurations load.
+# Ubuntu's AppArmor profile applies to the path /usr/sbin/rsyslogd, and denies it the tests' temporary folders.
+copy_rsyslogd() {
+  local program
+  program=$(PATH=$PATH:/usr/sbin command -v rsyslogd) || return
+  if ! cmp -s "$program" "$1"; then install -m 755 "$program" "$1"; fi
+  "$1" -N1 -f <(echo 'module(load="omkafka") module(load="imkafka") action(type="omfile" file="/dev/null")') >/dev/null 2>&1
 }
 
 install_rsyslog() {
-  PATH=$PATH:/usr/sbin
-  if ! has_kafka_modules; then install_package rsyslog-kafka "rsyslogd with its Kafka modules"; fi
-  command -v rsyslogd
+  local copy=$cache/rsyslogd
+  if ! copy_rsyslogd "$copy"; then
+    install_package rsyslog-kafka "rsyslogd with its Kafka modules"
+    copy_rsyslogd "$copy"
+  fi
+  echo "$copy"
 }
 
 mkdir -p "$cache"

@@ -33,6 +33,8 @@ func runGuarded(cmd *exec.Cmd) outcome {
 	// A test would not notice a report in a broker's log, nor the exit code of a broker that it kills.
 	reports := filepath.Join(dir, "race")
 	cmd.Env = append(cmd.Environ(), "HOME="+home.Path, "GORACE=log_path="+reports)
+	// iceberg-go looks for its settings in the home directory before any TestMain can replace it.
+	cmd.Env = append(cmd.Env, "GOICEBERG_HOME="+dir)
 
 	began := time.Now()
 	err = cmd.Run()

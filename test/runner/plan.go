@@ -31,8 +31,10 @@ var brokerPackages = []string{
 
 // needClouds are the packages whose tests use Azure, GCS, HDFS or an external catalog in their own process.
 var needClouds = []string{
-	"internal/backend", "internal/cli", "internal/iceberg/extcatalog", "internal/objstore", "internal/storage/remote",
-	"test/stores",
+	"internal/backend", "internal/cli", "internal/iceberg/extcatalog", "internal/iceberg/tables/cleanup",
+	"internal/iceberg/tables/commit", "internal/iceberg/tables/compact", "internal/iceberg/tables/enginecommit",
+	"internal/iceberg/tables/eraser", "internal/iceberg/tables/evolve", "internal/objstore", "internal/storage/remote",
+	"test/readers", "test/stores",
 }
 
 // core is what every change must pass of the suites. A test joins it after `scripts/test.sh -count 10 core` has passed.

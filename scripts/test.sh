@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# test.sh [-count N] PART... runs parts of the tests side by side, N times. test/runner/plan.go has their lists.
+# test.sh [-count N] [-cores N] PART... runs parts of the tests side by side. test/runner/plan.go has their lists.
+# -count repeats them all, and -cores with more than the machine has puts them under load.
 #   system          with -short, the slow packages: the remote tier, the storage worker, the commands and test/production
 #   race            the concurrent packages with the race detector
 #   core            what every change must pass of the suites

@@ -4,7 +4,7 @@
 // binary once, gives every test its own process, and starts another whenever processors are idle. Tests that start
 // compilers, JVMs or browsers run in a phase of their own, because their bursts would make the others' timers expire.
 //
-//	runner [-count N] PART...     runs the parts that scripts/test.sh lists
+//	runner [FLAG...] PART...      runs the parts that scripts/test.sh lists
 //	runner compile PART...        only fills Go's build cache for them
 //	runner packages PART...       prints their packages
 //	runner exec PROGRAM ARG...    runs one test binary for go test -exec
@@ -31,17 +31,24 @@ import (
 // binaries is the folder of the test binaries and their logs. The runner starts in the root of the checkout.
 const binaries = ".cache/tests"
 
+type options struct {
+	count int
+	cores int
+}
+
 func main() {
 	log.SetFlags(0)
-	count := flag.Int("count", 1, "how often to run the schedule")
+	var o options
+	flag.IntVar(&o.count, "count", 1, "how often to run the schedule")
+	flag.IntVar(&o.cores, "cores", runtime.NumCPU(), "how many tests run at once even if no processor is idle")
 	flag.Parse()
 
-	if err := dispatch(flag.Args(), *count); err != nil {
+	if err := dispatch(flag.Args(), o); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func dispatch(args []string, count int) error {
+func dispatch(args []string, o options) error {
 	if len(args) == 0 {
 		return errors.New("name the parts to run")
 	}
@@ -57,7 +64,7 @@ func dispatch(args []string, count int) error {
 	case "packages":
 		return withSelections(args[1:], printPackages)
 	default:
-		return withSelections(args, func(selected []selection) error { return run(selected, count) })
+		return withSelections(args, func(selected []selection) error { return run(selected, o) })
 	}
 }
 
@@ -77,7 +84,7 @@ func printPackages(selected []selection) error {
 }
 
 // run links all binaries, and then runs their tests. It goes on after a failure, and reports all of them at the end.
-func run(selected []selection, count int) error {
+func run(selected []selection, o options) error {
 	began := time.Now()
 	if err := provideKorvet(); err != nil {
 		return err
@@ -95,8 +102,8 @@ func run(selected []selection, count int) error {
 	}
 
 	r := &report{out: os.Stdout, record: record}
-	for range count {
-		for _, phase := range phases(jobs, runtime.NumCPU()) {
+	for range o.count {
+		for _, phase := range phases(jobs, max(o.cores, 1)) {
 			phase.run(newIdleMeter().idleCores, func(j job) { r.add(j, j.run()) })
 		}
 	}

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# test.sh [-count N] [-cores N] PART... runs parts of the tests side by side. test/runner/plan.go has their lists.
-# -count repeats them all, and -cores with more than the machine has puts them under load.
+# test.sh [FLAG...] PART... runs parts of the tests side by side. test/runner/plan.go has their lists.
 #   system          with -short, the slow packages: the remote tier, the storage worker, the commands and test/production
 #   race            the concurrent packages with the race detector
 #   core            what every change must pass of the suites
@@ -10,6 +9,9 @@
 #   skipped         what the last runs of quick and system skipped
 #   race-broker     the race detector on a whole broker, on the packages that wire it, and on test/model
 #   newer-redis     what Debian's Redis cannot show
+#   -count N        repeats them all
+#   -cores N        puts them under load, with more cores than the machine has
+#   -offline        gives each test a network namespace without a way out; needs root, and scripts/test-deps.sh full
 # test.sh quick runs internal/ and test/layout with -short, except for the packages of system.
 # test.sh compile PART... runs no test, but builds what quick and the parts need, with the S3 server and the releases.
 # quick, system, skipped and all-suites together run every test once, but test/deployed.

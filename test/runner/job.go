@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -29,7 +30,10 @@ func (j job) logFile() string {
 	return filepath.Join(binaries, "logs", name+".log")
 }
 
-func (j job) run() outcome {
+// withoutNetwork runs its arguments in a new network namespace that has only the loopback device.
+var withoutNetwork = []string{"unshare", "--net", "sh", "-c", `ip link set lo up && exec "$@"`, "-"}
+
+func (j job) run(offline bool) outcome {
 	binary, err := filepath.Abs(j.binary().path())
 	if err != nil {
 		return outcome{err: err}
@@ -43,7 +47,12 @@ func (j job) run() outcome {
 	}
 	defer func() { _ = output.Close() }()
 
-	cmd := exec.Command(binary, j.arguments()...)
+	command := append([]string{binary}, j.arguments()...)
+	if offline {
+		command = slices.Concat(withoutNetwork, command)
+	}
+
+	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir = j.pkg
 	cmd.Env = append(cmd.Environ(), j.env...)
 	cmd.Stdout = output

@@ -32,8 +32,9 @@ import (
 const binaries = ".cache/tests"
 
 type options struct {
-	count int
-	cores int
+	count   int
+	cores   int
+	offline bool
 }
 
 func main() {
@@ -41,6 +42,7 @@ func main() {
 	var o options
 	flag.IntVar(&o.count, "count", 1, "how often to run the schedule")
 	flag.IntVar(&o.cores, "cores", runtime.NumCPU(), "how many tests run at once even if no processor is idle")
+	flag.BoolVar(&o.offline, "offline", false, "give each test a network namespace without a way out (needs root)")
 	flag.Parse()
 
 	if err := dispatch(flag.Args(), o); err != nil {
@@ -104,7 +106,7 @@ func run(selected []selection, o options) error {
 	r := &report{out: os.Stdout, record: record}
 	for range o.count {
 		for _, phase := range phases(jobs, max(o.cores, 1)) {
-			phase.run(newIdleMeter().idleCores, func(j job) { r.add(j, j.run()) })
+			phase.run(newIdleMeter().idleCores, func(j job) { r.add(j, j.run(o.offline)) })
 		}
 	}
 	return r.finish()

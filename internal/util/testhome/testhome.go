@@ -24,6 +24,9 @@ const (
 	userHomeVariable = "KORVET_TEST_USER_HOME"
 	// ownHomeVariable names the directory that Run has created, so that a test binary that starts itself keeps it.
 	ownHomeVariable = "KORVET_TEST_HOME"
+	// noInstanceMetadata keeps AWS's SDKs, which find no keys and no region in an empty home, from asking the machine's
+	// metadata service for them. Where there is none, each of ClickHouse's queries would wait a minute.
+	noInstanceMetadata = "AWS_EC2_METADATA_DISABLED=true"
 )
 
 // overrides are the variables that would lead a program to the user's files although HOME has changed.
@@ -45,7 +48,7 @@ func Run(m interface{ Run() int }) int {
 	if err := Leave(); err != nil {
 		log.Fatal(err)
 	}
-	if err := setenv("HOME="+home, ownHomeVariable+"="+home); err != nil {
+	if err := setenv("HOME="+home, ownHomeVariable+"="+home, noInstanceMetadata); err != nil {
 		log.Fatal(err)
 	}
 	return m.Run()

@@ -24,9 +24,6 @@ const (
 	userHomeVariable = "KORVET_TEST_USER_HOME"
 	// ownHomeVariable names the directory that Run has created, so that a test binary that starts itself keeps it.
 	ownHomeVariable = "KORVET_TEST_HOME"
-	// noInstanceMetadata keeps AWS's SDKs, which find no keys and no region in an empty home, from asking the machine's
-	// metadata service for them. Where there is none, each of ClickHouse's queries would wait a minute.
-	noInstanceMetadata = "AWS_EC2_METADATA_DISABLED=true"
 )
 
 // overrides are the variables that would lead a program to the user's files although HOME has changed.
@@ -48,10 +45,23 @@ func Run(m interface{ Run() int }) int {
 	if err := Leave(); err != nil {
 		log.Fatal(err)
 	}
-	if err := setenv("HOME="+home, ownHomeVariable+"="+home, noInstanceMetadata); err != nil {
+	if err := setenv(variablesFor(home)...); err != nil {
 		log.Fatal(err)
 	}
 	return m.Run()
+}
+
+func variablesFor(home string) []string {
+	return []string{
+		"HOME=" + home,
+		ownHomeVariable + "=" + home,
+		// AWS's SDK has derived its default paths from the old HOME while the process started.
+		"AWS_CONFIG_FILE=" + filepath.Join(home, ".aws", "config"),
+		"AWS_SHARED_CREDENTIALS_FILE=" + filepath.Join(home, ".aws", "credentials"),
+		// Without those files, it would ask the machine's metadata service. Where there is none, each of ClickHouse's
+		// queries would wait a minute.
+		"AWS_EC2_METADATA_DISABLED=true",
+	}
 }
 
 // Leave prepares this process's environment for another HOME. The caches of the go command and of the tests keep their

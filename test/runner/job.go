@@ -1,12 +1,14 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // job is one process of a test binary.
@@ -33,7 +35,7 @@ func (j job) logFile() string {
 // withoutNetwork runs its arguments in a new network namespace that has only the loopback device.
 var withoutNetwork = []string{"unshare", "--net", "sh", "-c", `ip link set lo up && exec "$@"`, "-"}
 
-func (j job) run(offline bool) outcome {
+func (j job) run(ctx context.Context, offline bool) outcome {
 	binary, err := filepath.Abs(j.binary().path())
 	if err != nil {
 		return outcome{err: err}
@@ -52,7 +54,11 @@ func (j job) run(offline bool) outcome {
 		command = slices.Concat(withoutNetwork, command)
 	}
 
-	cmd := exec.Command(command[0], command[1:]...)
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	// Linux shares the processors equally among sessions, so a test with many busy threads cannot starve one that waits.
+	// A session gets no signals from the terminal, so the runner passes them on.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.Dir = j.pkg
 	cmd.Env = append(cmd.Environ(), j.env...)
 	cmd.Stdout = output

@@ -17,12 +17,15 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
 	"runtime"
+	"syscall"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/util/testhome"
@@ -103,11 +106,19 @@ func run(selected []selection, o options) error {
 		return err
 	}
 
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
 	r := &report{out: os.Stdout, record: record}
-	for range o.count {
-		for _, phase := range phases(jobs, max(o.cores, 1)) {
-			phase.run(newIdleMeter().idleCores, func(j job) { r.add(j, j.run(o.offline)) })
+	work := func(j job) {
+		if ctx.Err() == nil {
+			r.add(j, j.run(ctx, o.offline))
 		}
 	}
-	return r.finish()
+
+	for range o.count {
+		for _, phase := range phases(jobs, max(o.cores, 1)) {
+			phase.run(newIdleMeter().idleCores, work)
+		}
+	}
+	return errors.Join(r.finish(), context.Cause(ctx))
 }

@@ -1,5 +1,6 @@
 """ClickHouse inside Python (chdb)."""
 
+import atexit
 import io
 import os
 
@@ -25,6 +26,8 @@ class Engine:
             options.append(f"auth_header = 'Authorization: Bearer {settings['token']}'")
         if settings["uri"]:
             self.session.query(f"CREATE DATABASE korvet ENGINE = DataLakeCatalog('{settings['uri']}') SETTINGS {', '.join(options)}")
+            # A temporary session ends by dropping its databases' tables, and repeats each refused request for a minute.
+            atexit.register(self.session.query, "DETACH DATABASE korvet")
 
     def query(self, sql):
         return pa.ipc.open_stream(io.BytesIO(self.session.query(sql, "ArrowStream").bytes())).read_all()

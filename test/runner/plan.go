@@ -55,7 +55,7 @@ var core = []selection{
 
 // onRaceBroker are the main job, a failover and a backup, on a korvet that is built with the race detector.
 var onRaceBroker = []selection{
-	{"test/production", "^TestMoreThanRedisHoldsPassesThroughBothTiers$", raceBroker},
+	{"test/readers", "^TestMainJob$", raceBroker},
 	{"test/replicated", "^TestWritesGoOnWhenThePrimaryCrashes$", raceBroker},
 	{"test/backup", "^TestABackupUnderTrafficIsRestoredAtAnotherPath$", raceBroker},
 }
@@ -84,7 +84,8 @@ func onOtherRedis() []selection {
 // heavy matches the names of the jobs that start a JVM, a browser or a compiler.
 var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|tools)\b|Debezium|HDFS|RESTCatalog`)
 
-func (j job) isHeavy() bool { return heavy.MatchString(j.String()) }
+// alone matches the names of the jobs that saturate a broker with default timeouts, and so need the whole machine.
+var alone = regexp.MustCompile(`TestMoreThanRedisHoldsPassesThroughBothTiers|TestTheLiveTableOfASaturatedTopicLoads`)
 
 // longest are the jobs that take more than a minute, longest first. They start first, so that a phase does not end with
 // one of them alone. The report of .ci/run has the times.

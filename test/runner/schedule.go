@@ -20,21 +20,26 @@ type phase struct {
 	most  int // bounds memory, and the burst when waiting tests wake together
 }
 
-// phases separates the tests that wait from those that start heavy programs. In each phase the longest start first.
+// phases separates the tests that wait from those that start heavy programs or need the whole machine.
+// In each phase the longest start first.
 func phases(jobs []job, cores int) []phase {
 	jobs = slices.Clone(jobs)
 	slices.SortStableFunc(jobs, func(a, b job) int { return cmp.Compare(a.rank(), b.rank()) })
 
 	waiting := phase{least: cores, most: 5 * cores}
-	heavy := phase{least: cores, most: 2 * cores}
+	bursting := phase{least: cores, most: 2 * cores}
+	single := phase{least: 1, most: 1}
 	for _, j := range jobs {
-		if j.isHeavy() {
-			heavy.jobs = append(heavy.jobs, j)
-		} else {
+		switch {
+		case alone.MatchString(j.String()):
+			single.jobs = append(single.jobs, j)
+		case heavy.MatchString(j.String()):
+			bursting.jobs = append(bursting.jobs, j)
+		default:
 			waiting.jobs = append(waiting.jobs, j)
 		}
 	}
-	return []phase{waiting, heavy}
+	return []phase{waiting, bursting, single}
 }
 
 // run calls work for each job, concurrently, and returns when all calls have. idleCores tells how many processors were

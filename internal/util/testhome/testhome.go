@@ -58,8 +58,7 @@ func variablesFor(home string) []string {
 		// AWS's SDK has derived its default paths from the old HOME while the process started.
 		"AWS_CONFIG_FILE=" + filepath.Join(home, ".aws", "config"),
 		"AWS_SHARED_CREDENTIALS_FILE=" + filepath.Join(home, ".aws", "credentials"),
-		// Without those files, it would ask the machine's metadata service. Where there is none, each of ClickHouse's
-		// queries would wait a minute.
+		// Without those files, it would ask the machine's metadata service for keys.
 		"AWS_EC2_METADATA_DISABLED=true",
 	}
 }

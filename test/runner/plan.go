@@ -82,7 +82,7 @@ func onOtherRedis() []selection {
 }
 
 // heavy matches the names of the jobs that start a JVM, a browser or a compiler.
-var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|tools)\b|Debezium|HDFS|RESTCatalog`)
+var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|tools)\b|Debezium|HDFS`)
 
 // alone matches the names of the jobs that saturate a broker with default timeouts, and so need the whole machine.
 var alone = regexp.MustCompile(`TestMoreThanRedisHoldsPassesThroughBothTiers|TestTheLiveTableOfASaturatedTopicLoads`)

@@ -2,6 +2,8 @@ package app
 
 import (
 	"log/slog"
+	"os"
+	"strconv"
 
 	"github.com/google/uuid"
 
@@ -48,6 +50,7 @@ func (w *workerRole) newMaintainer(copier *copying.Copier, log *slog.Logger) *up
 		d.Events = w.announcer
 	}
 	d.RestoreSettings = p.restoreSettings
+	d.Speed, _ = strconv.Atoi(os.Getenv(upkeep.SpeedVariable)) // anything but a number leaves the normal speed
 	return upkeep.New(d)
 }
 

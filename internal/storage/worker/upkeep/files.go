@@ -160,7 +160,7 @@ func (m *Maintainer) merge(
 		return nil
 	}
 	noMerge := settings.NoMerge || settings.DiskLow // a merge needs room and frees none
-	paused := s.MergesPaused(m.now()) && !settings.DiskLow
+	paused := s.MergesPaused(m.Now()) && !settings.DiskLow
 	noMerge = noMerge || paused
 	due := !noMerge && !m.now().Before(topic.nextMerge)
 	settings.Merge.RepairOnly = !due

@@ -88,6 +88,8 @@ type Dependencies struct {
 	Erase func(context.Context, *Job, Settings) error
 	// Hold keeps the files of earlier versions during a backup.
 	Hold metadata.FileHold
+	// Speed, if above 1, divides the intervals between a table's merges and cleanups. Only tests set it.
+	Speed int
 
 	// Expire and Merge change a table. Unless a test observes them, they are nil, and New sets the table's own.
 	Expire ExpireFunc
@@ -108,7 +110,7 @@ type MergeFunc func(
 // delays deletions, so any process can take over.
 type Maintainer struct {
 	Dependencies
-	now func() time.Time
+	now func() time.Time // the clock of the schedule, which runs Speed times as fast as Now
 
 	running sync.WaitGroup
 	mu      sync.Mutex
@@ -152,10 +154,12 @@ type topicState struct {
 
 // New returns a Maintainer.
 func New(d Dependencies) *Maintainer {
-	m := &Maintainer{Dependencies: d, now: d.Now, topics: map[uuid.UUID]*topicState{}}
-	if m.now == nil {
-		m.now = time.Now
+	m := &Maintainer{Dependencies: d, topics: map[uuid.UUID]*topicState{}}
+	if m.Now == nil {
+		m.Now = time.Now
 	}
+	m.now = accelerate(m.Now, m.Speed)
+
 	if m.Expire == nil {
 		m.Expire = cleanup.Expire
 	}

@@ -1,0 +1,138 @@
+package life
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/parquet-go/parquet-go"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
+)
+
+func (w *world) deleteRows(t *topic, r *rand.Rand) { w.deleteCustomer(t, r) }
+
+// deleteCustomer deletes all rows of a customer with SQL, and returns the customer's name.
+func (w *world) deleteCustomer(t *topic, r *rand.Rand) string {
+	w.ensureTiered(t)
+	customer := w.retireCustomer(t, r)
+	w.awaitCopied(t)
+
+	statement := fmt.Sprintf("DELETE FROM korvet.%s WHERE customer = '%s'", t.name, customer)
+	w.t.Log("    korvet sql", statement)
+	w.await("the DELETE", func() error {
+		out, err := w.run(w.duckDB, "sql", statement, "-b", w.contact.Addr, "--catalog", w.contact.URL(""))
+		if err != nil && strings.Contains(out, "409") {
+			return pending("%v", err) // the guide says to repeat a statement that conflicts with a copy or a merge
+		}
+		return err
+	})
+
+	for _, p := range t.partitions {
+		t.deleteIn(p, customer)
+	}
+	return customer
+}
+
+// deleteIn applies a customer's DELETE to the model. A DELETE reaches only rows, and so neither tombstones nor the
+// superseded records that a consumer may still get.
+func (t *topic) deleteIn(p *partition, customer string) {
+	latest := p.latest(p.end())
+	for i := range p.records {
+		r := &p.records[i]
+		superseded := t.compacted() && latest[customer] != r.offset
+		switch {
+		case r.customer != customer:
+		case superseded:
+			r.spare = true
+			r.hidden = true
+		case !r.tombstone && !r.hidden:
+			r.deleted = true
+		}
+	}
+}
+
+// retireCustomer lets producers write a last record of a customer, and use a new customer in its place.
+func (w *world) retireCustomer(t *topic, r *rand.Rand) string {
+	index := r.IntN(len(t.customers))
+	customer := t.customers[index]
+
+	w.pause()
+	must(w.t, w.traffic.sendOne(w.t.Context(), t, customer))
+	t.customers[index] = w.newName("customer")
+	w.resume()
+	w.pause()
+	w.resume()
+	return customer
+}
+
+func (w *world) erase(t *topic, r *rand.Rand) {
+	customer := w.deleteCustomer(t, r)
+
+	// Tombstones keep their keys, and other topics share the L0 objects.
+	w.operate("tables", "erase", t.name, "--filter", fmt.Sprintf("value.customer == %q", customer),
+		"--grace", "1s", "--accept", "tombstones,l0", "--timeout", patience.String())
+
+	for _, p := range t.partitions { // unlike a DELETE, an erasure leaves nothing to wait for
+		p.records = slices.DeleteFunc(p.records, func(r record) bool { return r.customer == customer && !r.tombstone })
+	}
+
+	location := w.awaitTable(t, "the location", func(*loadedTable) error { return nil }).Location()
+	erased := fmt.Appendf(nil, `"customer":%q`, customer)
+	for _, dir := range []string{location, manifest.HiddenFolder(location)} {
+		must(w.t, search(localPath(dir), erased))
+	}
+	for _, m := range w.machines {
+		must(w.t, search(m.DataDir, erased))
+	}
+}
+
+// search returns an error if a file below a directory has a text, as it is or in a Parquet value.
+func search(dir string, text []byte) error {
+	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		var content []byte
+		if err == nil && entry.Type().IsRegular() && entry.Name() != "ballast" {
+			content, err = os.ReadFile(path)
+		}
+		if errors.Is(err, fs.ErrNotExist) { // the brokers keep working
+			return nil
+		}
+
+		if err == nil && strings.HasSuffix(path, ".parquet") {
+			content, err = parquetValues(content)
+		}
+		if bytes.Contains(content, text) {
+			return fmt.Errorf("%s still has %s", path, text)
+		}
+		return err
+	})
+}
+
+// parquetValues returns all values of a file, one after the other.
+func parquetValues(content []byte) (all []byte, err error) {
+	reader := parquet.NewReader(bytes.NewReader(content))
+	defer func() { _ = reader.Close() }()
+
+	rows := make([]parquet.Row, 64)
+	for err == nil {
+		var n int
+		n, err = reader.ReadRows(rows)
+		for _, row := range rows[:n] {
+			for _, value := range row {
+				all = value.AppendBytes(all)
+			}
+		}
+	}
+
+	if errors.Is(err, io.EOF) {
+		return all, nil
+	}
+	return nil, err
+}

@@ -77,15 +77,15 @@ func (w *world) erase(t *topic, r *rand.Rand) {
 	customer := w.deleteCustomer(t, r)
 
 	// Tombstones keep their keys, and other topics share the L0 objects.
-	w.operate("tables", "erase", t.name, "--filter", fmt.Sprintf("value.customer == %q", customer),
-		"--grace", "1s", "--accept", "tombstones,l0", "--timeout", patience.String())
+	check := pick(r, "--search="+customer, fmt.Sprintf("--filter=value.customer == %q", customer))
+	w.operate("tables", "erase", t.name, check, "--grace", "1s", "--accept", "tombstones,l0", "--timeout", patience.String())
 
 	for _, p := range t.partitions { // unlike a DELETE, an erasure leaves nothing to wait for
 		p.records = slices.DeleteFunc(p.records, func(r record) bool { return r.customer == customer && !r.tombstone })
 	}
 
 	location := w.awaitTable(t, "the location", func(*loadedTable) error { return nil }).Location()
-	erased := fmt.Appendf(nil, `"customer":%q`, customer)
+	erased := []byte(customer)
 	for _, dir := range []string{location, manifest.HiddenFolder(location)} {
 		must(w.t, search(localPath(dir), erased))
 	}

@@ -42,7 +42,7 @@ func (r *record) logRow() row {
 	if r.tombstone {
 		value = null
 	}
-	return row{offset: r.offset, timestamp: r.timestamp(), key: r.customer, value: value}
+	return row{offset: r.offset, timestamp: r.timestamp(), key: r.key(), value: value}
 }
 
 func (r *record) tableRow() row {

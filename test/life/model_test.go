@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -16,7 +17,7 @@ type model map[string]*topic
 type topic struct {
 	name       string
 	partitions []*partition
-	customers  []string // the keys that producers use
+	customers  []string // of the records that producers write, each with one key
 	prefix     string   // of Kafka's columns
 	layout     string
 	policy     string // cleanup.policy
@@ -54,6 +55,9 @@ type record struct {
 }
 
 func (r *record) timestamp() int64 { return 1_700_000_000_000 + r.n }
+
+// key stands for the customer without naming them, because tombstones keep their keys after an erasure.
+func (r *record) key() string { return "key" + strings.TrimPrefix(r.customer, "customer") }
 
 // value has a field that is named like one of Kafka's columns, so that the column prefix matters.
 func (r *record) value() []byte {

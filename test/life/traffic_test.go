@@ -171,7 +171,7 @@ func send(ctx context.Context, client *kgo.Client, deliveries []delivery) error 
 	var records []*kgo.Record
 	for _, d := range deliveries {
 		records = append(records, &kgo.Record{
-			Topic: d.topic, Partition: d.partition, Key: []byte(d.customer), Value: d.value(), Timestamp: time.UnixMilli(d.timestamp()),
+			Topic: d.topic, Partition: d.partition, Key: []byte(d.key()), Value: d.value(), Timestamp: time.UnixMilli(d.timestamp()),
 		})
 	}
 

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/share/delivery"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
 func (w *fixture) expectCommits(want ...int64) {
@@ -48,6 +49,17 @@ func TestRecoveryLeavesNoGroupBelowTheLogStart(t *testing.T) {
 	got := []int64{w.status("t", 0).LogStart, w.status("t", 1).LogStart, share[0].Start()}
 	if want := []int64{0, 20, 20}; !slices.Equal(got, want) {
 		t.Errorf("the starts of the logs and the share group are %v, want %v", got, want)
+	}
+}
+
+// The restore of a topic builds on these logs. Partition 0 begins with two offsets that have no row.
+func TestATablesLogsDoNotStartAtTheirFirstRows(t *testing.T) {
+	w := newFixture(t)
+	location := w.table("t", earlier, 2, iceberg.Properties{tables.StartProperty + "1": "20"}, run{0, 2, 50}, run{1, 0, 50})
+
+	logs, err := TableLogs(t.Context(), remote.DiscoverAt(t.Context(), w.source.Settings, w.source.Store, location))
+	if err != nil || logs[0].Start != 0 || logs[1].Start != 20 {
+		t.Errorf("the logs are %+v, %v; want the starts 0 and 20", logs, err)
 	}
 }
 

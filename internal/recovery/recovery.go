@@ -362,10 +362,13 @@ func (t *Topic) restoreRequest(l Log) redisstream.RestoreRequest {
 	}
 }
 
-// TableLogs returns, by partition, the logs that have a table's records and no others.
+// TableLogs returns, by partition, the logs that have a table's records and no others. Each has the start that the
+// table has stored, for a caller that knows whether the log start has moved since. The table's first row does not show
+// that, because a log can begin with offsets that have no row, and a consumer may be positioned there.
 func TableLogs(ctx context.Context, table *remote.Found) (logs []redisstream.RestoreRequest, _ error) {
 	t, err := topicOf(ctx, table)
 	for _, l := range t.Logs {
+		l.Start = min(l.storedStart, l.End)
 		logs = append(logs, t.restoreRequest(l))
 	}
 	return logs, err

@@ -24,6 +24,9 @@ type observed struct {
 }
 
 func (o *observed) report(operation string, bytes int64, began time.Time, err error) {
+	if errors.Is(err, ErrFormerStore) { // says nothing about the present store
+		return
+	}
 	o.observer.StoreRequest(operation, bytes, o.now().Sub(began), Kind(err))
 }
 

@@ -76,3 +76,18 @@ func TestObserverReceivesEachRequest(t *testing.T) {
 		t.Errorf("observed\n%q, want\n%q", requests, want)
 	}
 }
+
+// formerStore refuses requests, as a broker does for the locations from before a move or a restore.
+type formerStore struct{ Store }
+
+func (formerStore) Size(_ context.Context, location string) (int64, error) {
+	return 0, fmt.Errorf("%s: %w", location, ErrFormerStore)
+}
+
+func TestARequestForAFormerStoreIsNoFailureOfThePresentOne(t *testing.T) {
+	var requests requestLog
+	_, err := Observe(formerStore{}, &requests).Size(t.Context(), "file:///former/a")
+	if !errors.Is(err, ErrFormerStore) || len(requests) > 0 {
+		t.Errorf("got %v, and the observer has %q", err, requests)
+	}
+}

@@ -65,6 +65,9 @@ var (
 	ErrGone     = errors.New("the store's bucket or directory is missing") // it may come back, like a mount
 )
 
+// ErrFormerStore refuses a request for a location in a store that the cluster has left. No store has received it.
+var ErrFormerStore = fmt.Errorf("%w: the tier has moved", ErrGone)
+
 // maxSmall bounds the size of an object that Read accepts, such as a metadata file or a manifest.
 const maxSmall = 256 << 20
 

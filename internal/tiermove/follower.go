@@ -183,7 +183,7 @@ func (f *Follower) Verify(ctx context.Context, writing bool, locations ...string
 	for _, folder := range f.arrival.Load().Former {
 		for _, location := range locations {
 			if strings.HasPrefix(location, folder) && !strings.HasPrefix(location, f.Place.Folder) {
-				return fmt.Errorf("%s: %w", location, movestate.ErrFormerStore)
+				return fmt.Errorf("%s: %w", location, objstore.ErrFormerStore)
 			}
 		}
 	}

@@ -28,12 +28,8 @@ const (
 	Opened   Step = Prefix + "opened"   // in the target: it is the cluster's store
 )
 
-var (
-	// ErrWrongStore means that the settings name a store that is not the cluster's any more, or not yet.
-	ErrWrongStore = errors.New("korvet.storage.remote.path is not this cluster's store")
-	// ErrFormerStore is a request for a location in a store that the cluster has left.
-	ErrFormerStore = fmt.Errorf("%w: the tier has moved", objstore.ErrGone)
-)
+// ErrWrongStore means that the settings name a store that is not the cluster's any more, or not yet.
+var ErrWrongStore = errors.New("korvet.storage.remote.path is not this cluster's store")
 
 // Move describes one move.
 type Move struct {

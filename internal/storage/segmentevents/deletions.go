@@ -8,7 +8,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
 )
 
@@ -85,7 +84,7 @@ func (a *Announcer) finishIfDeleted(ctx context.Context, topic *metadata.Topic, 
 
 func (a *Announcer) hasObject(ctx context.Context, location string) (bool, error) {
 	_, err := a.Objects.Size(ctx, location)
-	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, movestate.ErrFormerStore) {
+	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrFormerStore) {
 		return false, nil
 	}
 	return true, err
@@ -98,7 +97,7 @@ func (a *Announcer) hasAny(ctx context.Context, folder string) (bool, error) {
 	if errors.Is(err, found) {
 		return true, nil
 	}
-	if errors.Is(err, movestate.ErrFormerStore) { // A move leaves behind what is being deleted.
+	if errors.Is(err, objstore.ErrFormerStore) { // A move leaves behind what is being deleted.
 		return false, nil
 	}
 	return false, err

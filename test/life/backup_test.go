@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -86,6 +87,7 @@ func (w *world) adoptRestored(original, name string) {
 	w.pause()
 	t := w.backup[original].clone()
 	t.name = name
+	t.created = time.Now()
 	w.model[name] = t
 
 	w.awaitEverywhere(t)

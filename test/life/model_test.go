@@ -16,6 +16,7 @@ type model map[string]*topic
 
 type topic struct {
 	name       string
+	created    time.Time // or restored by itself
 	partitions []*partition
 	customers  []string // of the records that producers write, each with one key
 	prefix     string   // of Kafka's columns

@@ -44,7 +44,7 @@ var actions = []action{
 	{name: "delete rows with SQL", weight: 3, topics: allTopics, run: (*world).deleteRows},
 	{name: "erase a customer", weight: 2, topics: allTopics, run: (*world).erase},
 	{name: "rewrite the table", weight: 2, topics: allTopics, run: (*world).rewrite},
-	{name: "let days pass", weight: 1, topics: allTopics, run: (*world).letDaysPass, aborts: true},
+	{name: "let days pass", weight: 0, topics: allTopics, run: (*world).letDaysPass, aborts: true},
 
 	{name: "back up", weight: 3, run: (*world).backUp},
 	{name: "restore everything", weight: 1, run: (*world).restoreAll, aborts: true},

@@ -3,6 +3,7 @@ package life
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -72,12 +73,9 @@ func (w *world) expire(t *topic, r *rand.Rand) {
 	w.resume()
 
 	index := r.IntN(len(t.partitions))
-	p := t.partitions[index]
-	last := record{offset: -1, sent: time.Now()}
-	if len(p.records) > 0 {
-		last = p.records[int(r.Float64()*float64(len(p.records)))]
-	}
-	retention := max(time.Since(last.sent), minRetention)
+	last := t.recordAt(t.partitions[index], r.Float64())
+	age := min(time.Since(last.sent), time.Since(t.created)) // the restore of a topic appends records again
+	retention := max(age, minRetention)
 
 	w.alter(t, "retention.ms="+strconv.FormatInt(retention.Milliseconds(), 10))
 	w.awaitSetting(t, "retention.ms", strconv.FormatInt(retention.Milliseconds(), 10))
@@ -100,6 +98,18 @@ func (w *world) expire(t *topic, r *rand.Rand) {
 	}
 	w.await("the starts of "+t.name, func() error { return w.adoptStarts(t) })
 	w.resume()
+}
+
+// recordAt returns the record after a share of those that a log must have. Only such a record's expiry must move the
+// log start. An empty log gives a new record that is below every start.
+func (t *topic) recordAt(p *partition, share float64) record {
+	kept := slices.DeleteFunc(t.expectLog(p), func(e expected) bool { return e.presence != required })
+	if len(kept) == 0 {
+		return record{offset: -1, sent: time.Now()}
+	}
+
+	offset := kept[int(share*float64(len(kept)))].offset
+	return p.records[slices.IndexFunc(p.records, func(r record) bool { return r.offset == offset })]
 }
 
 // firstSentAfter returns the offset of the first record that was sent after a time, or else end.

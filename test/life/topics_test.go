@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+	"time"
 )
 
 const (
@@ -44,6 +45,7 @@ func (w *world) awaitSetting(t *topic, name, value string) {
 // create adds a tiered topic to the installation and to the model.
 func (w *world) create(name string, r *rand.Rand) {
 	t := &topic{name: name, tiered: true, policy: "delete", layout: pick(r, layouts...), prefix: pick(r, "", "", "_kafka_")}
+	t.created = time.Now()
 	if name == profiles {
 		t.policy = "compact"
 	}

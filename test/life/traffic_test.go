@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// roundInterval paces the traffic.
+// roundInterval paces the traffic. A round spends it inside its transaction, so that actions meet an open one.
 const roundInterval = 400 * time.Millisecond
 
 // traffic writes to all topics in rounds. A round has an idempotent producer's records, and a transaction around them.
@@ -89,14 +89,14 @@ func (w *world) pause() {
 
 func (f *traffic) flow(ctx context.Context, topics []*topic) error {
 	for {
-		if err := f.round(ctx, topics); err != nil {
-			return err
-		}
-
 		select {
 		case <-f.stop:
 			return f.round(ctx, topics)
-		case <-time.After(roundInterval):
+		default:
+		}
+
+		if err := f.round(ctx, topics); err != nil {
+			return err
 		}
 	}
 }
@@ -117,6 +117,11 @@ func (f *traffic) round(ctx context.Context, topics []*topic) error {
 		return fmt.Errorf("produce: %w", err)
 	}
 	f.acknowledged = append(f.acknowledged, outside...)
+
+	select {
+	case <-f.stop:
+	case <-time.After(roundInterval):
+	}
 
 	commit := failure == nil && f.random.IntN(4) > 0
 	if failure == nil {

@@ -27,7 +27,7 @@ var quick = []string{
 	"--korvet.storage.worker.session-timeout=4s",
 	"--korvet.storage.remote.metadata-max-age=1s",
 	"--korvet.storage.remote.iceberg.snapshot-max-age=1h", // too short for checkpoints, which would keep files
-	"--korvet.storage.remote.iceberg.snapshot-max-count=10",
+	"--korvet.storage.remote.iceberg.snapshot-max-count=8",
 	"--korvet.storage.remote.iceberg.snapshot-min-count=3",
 	"--korvet.storage.shared.flush-interval=10ms",
 	"--korvet.storage.shared.epoch=2s",
@@ -36,8 +36,8 @@ var quick = []string{
 	"--korvet.broker.auto-create-topics-enable=false",
 }
 
-// upkeepSpeed turns the ten minutes between merges into two seconds, and the hour before the first cleanup into twelve.
-const upkeepSpeed = 300
+// upkeepSpeed turns the ten minutes between merges into one second, and the hour before the first cleanup into six.
+const upkeepSpeed = 600
 
 // world is an installation, its clients and its model.
 type world struct {

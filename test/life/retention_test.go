@@ -70,6 +70,9 @@ func (w *world) expire(t *topic, r *rand.Rand) {
 	w.ensureTiered(t) // only a table shows when the worker has seen the higher retention
 	w.allowDeletion(t)
 	w.pause()
+	if t.compacted() {
+		w.resumeWithout(t) // a record that is superseded first never expires
+	}
 	w.resume()
 
 	index := r.IntN(len(t.partitions))

@@ -68,7 +68,7 @@ func (w *world) replaceFiles(t *topic) (paths []string) {
 	})
 
 	w.operate("tables", "rewrite", t.name)
-	rewritten := w.awaitTable(t, "the rewrite", func(*loadedTable) error { return nil }).LastSequenceNumber()
+	rewritten := w.currentTable(t).LastSequenceNumber()
 
 	w.awaitTable(t, "the expiry of the snapshots", func(loaded *loadedTable) error {
 		for _, s := range loaded.Snapshots() {

@@ -2,7 +2,8 @@
 // meet. Here an operator takes 60 random actions on the real program while producers write, on one machine and on three
 // members. plan_test.go lists the actions, and every seed takes each of them at least once.
 //
-// After each action, every partition is compared with a model:
+// Some actions are followed by the next one at once, while korvet still works on them. After all others, every partition
+// is compared with a model:
 //
 //   - The log has each acknowledged and committed record once, in order, with its offset, key, value and timestamp.
 //   - The live table has the same records as rows, with their typed columns. It adds the history, and has only the

@@ -78,13 +78,18 @@ func (w *world) erase(t *topic, r *rand.Rand) {
 
 	// Tombstones keep their keys, and other topics share the L0 objects.
 	check := pick(r, "--search="+customer, fmt.Sprintf("--filter=value.customer == %q", customer))
-	w.operate("tables", "erase", t.name, check, "--grace", "1s", "--accept", "tombstones,l0", "--timeout", patience.String())
+	args := []string{"tables", "erase", t.name, check, "--grace", "1s", "--accept", "tombstones,l0", "--timeout", patience.String()}
+	if interruption := pick(r, nil, w.killBroker, w.killMachine, w.moveTier); interruption != nil {
+		w.beginErasure(t, args)
+		interruption(t, r)
+	}
+	w.operate(args...)
 
 	for _, p := range t.partitions { // unlike a DELETE, an erasure leaves nothing to wait for
 		p.records = slices.DeleteFunc(p.records, func(r record) bool { return r.customer == customer && !r.tombstone })
 	}
 
-	location := w.awaitTable(t, "the location", func(*loadedTable) error { return nil }).Location()
+	location := w.currentTable(t).Location()
 	erased := []byte(customer)
 	for _, dir := range []string{location, manifest.HiddenFolder(location)} {
 		must(w.t, search(localPath(dir), erased))
@@ -92,6 +97,29 @@ func (w *world) erase(t *topic, r *rand.Rand) {
 	for _, m := range w.machines {
 		must(w.t, search(m.DataDir, erased))
 	}
+}
+
+// beginErasure kills the command once it has requested the erasure. The worker continues without it.
+func (w *world) beginErasure(t *topic, args []string) {
+	const property = "korvet.erasure"
+	before := w.currentTable(t).Properties()[property]
+
+	w.t.Log("    the erasure is interrupted")
+	command := w.command(w.t.Context(), slices.Concat(args, w.settings())...)
+	command.Stdout = w.t.Output()
+	command.Stderr = command.Stdout
+	must(w.t, command.Start())
+	defer func() {
+		_ = command.Process.Kill() // it may have finished already
+		_ = command.Wait()
+	}()
+
+	w.awaitTable(t, "the erasure", func(loaded *loadedTable) error {
+		if loaded.Properties()[property] == before {
+			return pending("it has not been requested")
+		}
+		return nil
+	})
 }
 
 // search returns an error if a file below a directory has a text, as it is or in a Parquet value.

@@ -70,7 +70,9 @@ func (w *world) take(s step) {
 
 	w.resume()
 	w.pause()
-	w.compare()
+	if !s.rushed {
+		w.compare()
+	}
 }
 
 func must(t testing.TB, err error) {

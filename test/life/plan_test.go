@@ -17,6 +17,9 @@ type action struct {
 	topics []string // those that it may act on; none if it concerns the whole installation
 	run    func(w *world, t *topic, r *rand.Rand)
 	aborts bool // it may restart Redis, after which a transaction may have to abort
+	// mayRush lets the next step begin without a comparison, and so before korvet has finished the work in the
+	// background. The model must then be certain of the outcome, whatever that step is.
+	mayRush bool
 }
 
 var (
@@ -27,23 +30,23 @@ var (
 )
 
 var actions = []action{
-	{name: "change a setting", weight: 8, topics: allTopics, run: (*world).changeSetting},
-	{name: "change the layout", weight: 6, topics: allTopics, run: (*world).changeLayout},
-	{name: "add a partition", weight: 2, topics: allTopics, run: (*world).addPartition},
-	{name: "change the column prefix", weight: 3, topics: allTopics, run: (*world).changePrefix},
+	{name: "change a setting", weight: 8, topics: allTopics, run: (*world).changeSetting, mayRush: true},
+	{name: "change the layout", weight: 6, topics: allTopics, run: (*world).changeLayout, mayRush: true},
+	{name: "add a partition", weight: 2, topics: allTopics, run: (*world).addPartition, mayRush: true},
+	{name: "change the column prefix", weight: 3, topics: allTopics, run: (*world).changePrefix, mayRush: true},
 	{name: "declare a column's type", weight: 2, topics: allTopics, run: (*world).declareType},
 	{name: "turn compaction on or off", weight: 2, topics: compactedTopics, run: (*world).toggleCompaction},
 	{name: "turn the tier off", weight: 1, topics: allTopics, run: (*world).endTiering},
-	{name: "re-create the topic", weight: 2, topics: allTopics, run: (*world).recreate},
+	{name: "re-create the topic", weight: 2, topics: allTopics, run: (*world).recreate, mayRush: true},
 
 	{name: "keep a history", weight: 3, topics: historyTopics, run: (*world).keepHistory},
 	{name: "drop the history's values", weight: 1, topics: historyTopics, run: (*world).dropHistoryValues},
 	{name: "end the history", weight: 1, topics: historyTopics, run: (*world).endHistory},
 	{name: "let records expire", weight: 3, topics: allTopics, run: (*world).expire},
-	{name: "delete records", weight: 4, topics: allTopics, run: (*world).deleteRecords},
-	{name: "delete rows with SQL", weight: 3, topics: allTopics, run: (*world).deleteRows},
-	{name: "erase a customer", weight: 2, topics: allTopics, run: (*world).erase},
-	{name: "rewrite the table", weight: 2, topics: allTopics, run: (*world).rewrite},
+	{name: "delete records", weight: 4, topics: allTopics, run: (*world).deleteRecords, mayRush: true},
+	{name: "delete rows with SQL", weight: 3, topics: allTopics, run: (*world).deleteRows, mayRush: true},
+	{name: "erase a customer", weight: 2, topics: allTopics, run: (*world).erase, aborts: true},
+	{name: "rewrite the table", weight: 2, topics: allTopics, run: (*world).rewrite, mayRush: true},
 	{name: "let days pass", weight: 0, topics: allTopics, run: (*world).letDaysPass, aborts: true},
 
 	{name: "back up", weight: 3, run: (*world).backUp},
@@ -63,16 +66,21 @@ type step struct {
 	action *action
 	topic  string
 	seed   uint64
+	rushed bool // no comparison follows it
 }
 
 // choices returns the step's own random numbers, which do not depend on the steps that ran before it.
 func (s step) choices() *rand.Rand { return rand.New(rand.NewPCG(s.seed, 0)) }
 
 func (s step) String() string {
-	if s.topic == "" {
-		return fmt.Sprintf("%d: %s", s.number, s.action.name)
+	text := fmt.Sprintf("%d: %s", s.number, s.action.name)
+	if s.topic != "" {
+		text += " (" + s.topic + ")"
 	}
-	return fmt.Sprintf("%d: %s (%s)", s.number, s.action.name, s.topic)
+	if s.rushed {
+		text += ", and go on at once"
+	}
+	return text
 }
 
 // newPlan returns the steps of a seed. The number of machines is part of the seed, so that the two tests differ.
@@ -92,6 +100,7 @@ func newPlan(seed uint64, machines int) []step {
 	plan := make([]step, len(chosen))
 	for i, a := range chosen {
 		plan[i] = step{number: i + 1, action: a, seed: r.Uint64()}
+		plan[i].rushed = a.mayRush && plan[i].seed%2 == 0
 		if len(a.topics) > 0 {
 			plan[i].topic = pick(r, a.topics...)
 		}

@@ -80,6 +80,11 @@ func (w *world) awaitTable(t *topic, what string, check func(*loadedTable) error
 	return loaded
 }
 
+func (w *world) currentTable(t *topic) *loadedTable {
+	w.t.Helper()
+	return w.awaitTable(t, "the table", func(*loadedTable) error { return nil })
+}
+
 // end returns the offset up to which a partition has been copied.
 func (l *loadedTable) end(partition int) int64 {
 	end, _ := strconv.ParseInt(l.Properties()[fmt.Sprint("korvet.end.", partition)], 10, 64) // absent before the first copy

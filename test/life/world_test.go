@@ -158,13 +158,18 @@ func (w *world) settings() []string {
 	return slices.Concat(quick, own)
 }
 
+func (w *world) command(ctx context.Context, args ...string) *exec.Cmd {
+	command := exec.CommandContext(ctx, harness.Binary(w.t), args...)
+	command.Dir = w.dir
+	return command
+}
+
 // run runs a korvet command, and returns all of its output.
 func (w *world) run(env []string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), 2*patience)
 	defer cancel()
 
-	command := exec.CommandContext(ctx, harness.Binary(w.t), args...)
-	command.Dir = w.dir
+	command := w.command(ctx, args...)
 	command.Env = append(os.Environ(), env...)
 	out, err := command.CombinedOutput()
 	if err != nil {

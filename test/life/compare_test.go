@@ -3,7 +3,6 @@ package life
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 )
@@ -140,11 +139,11 @@ func (w *world) compareTable(t *topic, namespace string) error {
 
 	var differences []error
 	for i, p := range t.partitions {
-		end := int64(math.MaxInt64)
-		if namespace == tableNamespace {
-			end = loaded.end(i)
+		want := t.expectRows(p, loaded.end(i))
+		if namespace == liveNamespace {
+			want = t.expectLive(p)
 		}
-		if err := compareRows(t.expectRows(p, end), rows[i]); err != nil {
+		if err := compareRows(want, rows[i]); err != nil {
 			differences = append(differences, fmt.Errorf("%s.%s, partition %d: %w", namespace, t.name, i, err))
 		}
 	}

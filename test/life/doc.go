@@ -11,7 +11,7 @@
 //   - The table has those rows up to the end that it states. At the last step, that must be all of them.
 //
 // A record that is missing, repeated, changed or unknown fails the test at once. The test waits only for what korvet
-// removes in the background, such as trimmed rows. Once such a record is gone, it must never return.
+// removes in the background, such as expired rows. Once such a record is gone, it must never return.
 //
 // One action lets days pass, and requires that the broker then deletes a table's replaced files and an orphan. It
 // backdates the files, and KORVET_TEST_UPKEEP_SPEED shortens the hour for which a new worker deletes nothing.

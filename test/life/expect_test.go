@@ -3,6 +3,7 @@ package life
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // row is a record as a consumer or a query gets it.
@@ -96,6 +97,11 @@ func (t *topic) expectRows(p *partition, end int64) []expected {
 		want = append(want, e)
 	}
 	return want
+}
+
+// expectLive returns the rows of a live table, which never has a trimmed record.
+func (t *topic) expectLive(p *partition) []expected {
+	return slices.DeleteFunc(t.expectRows(p, p.end()), func(e expected) bool { return e.offset < p.trimmed })
 }
 
 // compareRows compares two lists that are in the order of their offsets. It returns errPending if they differ only in

@@ -33,6 +33,7 @@ type partition struct {
 	records    []record // by offset
 	logStart   int64
 	tableStart int64 // below logStart only with a history
+	trimmed    int64 // the highest offset of DeleteRecords
 	// expendable is the offset up to which korvet may raise the log start by itself, since those records have expired
 	// or were in a table that was deleted.
 	expendable int64

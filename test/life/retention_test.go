@@ -151,4 +151,5 @@ func (w *world) deleteRecords(t *topic, r *rand.Rand) {
 
 	p.logStart = max(p.logStart, offset)
 	p.tableStart = offset
+	p.trimmed = offset
 }

@@ -22,6 +22,7 @@ func (w *world) startAll() {
 		m.AwaitReady()
 	}
 	w.awaitInSync()
+	w.reconnect()
 }
 
 // awaitInSync waits until a cluster may lose any one member.

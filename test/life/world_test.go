@@ -126,6 +126,13 @@ func (w *world) addresses() (list []string) {
 
 // restartClients replaces all clients. The traffic must be paused.
 func (w *world) restartClients() {
+	w.reconnect()
+	must(w.t, w.traffic.restartProducers(w.t.Context()))
+}
+
+// reconnect replaces the client that reads the logs. franz-go tries a request for metadata only a few times, which its
+// connections to restarted brokers can use up.
+func (w *world) reconnect() {
 	if w.client != nil {
 		w.client.Close()
 	}
@@ -135,7 +142,6 @@ func (w *world) restartClients() {
 	must(w.t, err)
 	w.admin = kadm.NewClient(w.client)
 	w.admin.SetTimeoutMillis(int32(patience.Milliseconds()))
-	must(w.t, w.traffic.restartProducers(w.t.Context()))
 }
 
 // settings returns the flags with which commands find the installation. They name every port, so that no command

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -83,6 +84,7 @@ func (w *world) erase(t *topic, r *rand.Rand) {
 		w.beginErasure(t, args)
 		interruption(t, r)
 	}
+	must(w.t, deleteUnfinished(w.store, w.lastKill))
 	w.operate(args...)
 
 	for _, p := range t.partitions { // unlike a DELETE, an erasure leaves nothing to wait for
@@ -112,6 +114,7 @@ func (w *world) beginErasure(t *topic, args []string) {
 	defer func() {
 		_ = command.Process.Kill() // it may have finished already
 		_ = command.Wait()
+		w.lastKill = time.Now()
 	}()
 
 	w.awaitTable(t, "the erasure", func(loaded *loadedTable) error {
@@ -119,6 +122,25 @@ func (w *world) beginErasure(t *topic, args []string) {
 			return pending("it has not been requested")
 		}
 		return nil
+	})
+}
+
+// deleteUnfinished deletes the partial files that killed processes have left. An erasure does not delete them. It reports
+// them, and tells the operator to do this.
+func deleteUnfinished(store string, lastKill time.Time) error {
+	return filepath.WalkDir(store, func(path string, entry fs.DirEntry, err error) error {
+		var info fs.FileInfo
+		if err == nil && strings.HasPrefix(entry.Name(), ".unfinished-") {
+			info, err = entry.Info()
+		}
+		if info != nil && info.ModTime().Before(lastKill) {
+			err = os.Remove(path)
+		}
+
+		if errors.Is(err, fs.ErrNotExist) { // the brokers keep working
+			return nil
+		}
+		return err
 	})
 }
 

@@ -3,6 +3,7 @@ package life
 import (
 	"math/rand/v2"
 	"strings"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
@@ -84,6 +85,7 @@ func (w *world) victim(r *rand.Rand) *harness.Machine {
 
 func (w *world) killBroker(_ *topic, r *rand.Rand) {
 	w.victim(r).Kill9()
+	w.lastKill = time.Now()
 	w.startAll()
 }
 
@@ -94,6 +96,7 @@ func (w *world) killMachine(_ *topic, r *rand.Rand) {
 		w.awaitWritten(m)
 	}
 	m.Crash()
+	w.lastKill = time.Now()
 
 	if w.peers != nil {
 		w.pause() // its last round shows that the two other members go on

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -59,6 +60,7 @@ type world struct {
 	names  int   // makes the names of customers and directories unique
 	// restored is set until the first backup after a restore, which must take over the location.
 	restored bool
+	lastKill time.Time
 }
 
 func newWorld(t *testing.T, seed uint64, machines int, duckDB []string) *world {

@@ -17,9 +17,6 @@ func TestLifeOfThreeMembers(t *testing.T) { runSeeds(t, 3) }
 
 func runSeeds(t *testing.T, machines int) {
 	duckDB := harness.DuckDB(t)
-	harness.Binary(t) // the go command needs the real home folder
-	t.Setenv("HOME", t.TempDir())
-	t.Setenv("XDG_DATA_HOME", t.TempDir())
 
 	count := 1
 	if text := os.Getenv("KORVET_TEST_LIFE_SEEDS"); text != "" {

@@ -87,17 +87,19 @@ var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|
 // alone matches the names of the jobs that saturate a broker with default timeouts, and so need the whole machine.
 var alone = regexp.MustCompile(`TestMoreThanRedisHoldsPassesThroughBothTiers|TestTheLiveTableOfASaturatedTopicLoads`)
 
-// longest are the jobs that take more than a minute, longest first. They start first, so that a phase does not end with
-// one of them alone. The report of .ci/run has the times.
-var longest = []string{
-	"test/readers TestMainJob",
-	"test/production (short)",
+// longest match the names of the jobs that take minutes, longest first. They start first, so that a phase does not end
+// with one of them alone. The report of .ci/run has the times.
+var longest = []*regexp.Regexp{
+	regexp.MustCompile(`TestClients$|TestFranzGo|TestLifeOf|KeepsTheContract|KeepTheContract|OneBadMachine|race broker`),
+	regexp.MustCompile(`^test/(install|monitoring|stores|work) |TestMainJob|Soak$|^test/production \(short\)`),
+	regexp.MustCompile(`OneByOneUnderLoad|CopiedInAnyOrder|^test/(conformance|documents|ecosystem|model) |storage/partition`),
 }
 
 // rank is a job's place in longest. All other jobs share the last place.
 func (j job) rank() int {
-	if i := slices.Index(longest, j.String()); i >= 0 {
-		return i
+	i := slices.IndexFunc(longest, func(names *regexp.Regexp) bool { return names.MatchString(j.String()) })
+	if i < 0 {
+		return len(longest)
 	}
-	return len(longest)
+	return i
 }

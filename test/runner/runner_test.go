@@ -63,9 +63,9 @@ func TestIdleProcessorsDecideHowManyTestsRun(t *testing.T) {
 }
 
 func TestHeavyTestsRunApartAndLongOnesFirst(t *testing.T) {
-	got := phases(jobsNamed("test/faults TestA", "test/ecosystem TestB", "test/readers TestMainJob", "test/stores TestHDFS"), 2)
+	got := phases(jobsNamed("test/faults TestA", "test/ecosystem TestB", "test/readers TestMainJob", "test/stores TestHDFSKeepsTheContract"), 2)
 
-	want := "[test/readers TestMainJob test/faults TestA] [test/ecosystem TestB test/stores TestHDFS]"
+	want := "[test/readers TestMainJob test/faults TestA] [test/stores TestHDFSKeepsTheContract test/ecosystem TestB]"
 	if names := fmt.Sprint(got[0].jobs, got[1].jobs); names != want {
 		t.Errorf("the phases are %s, want %s", names, want)
 	}

@@ -85,7 +85,8 @@ func onOtherRedis() []selection {
 var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|tools)\b|Debezium|HDFS`)
 
 // alone matches the names of the jobs that saturate a broker with default timeouts, and so need the whole machine.
-var alone = regexp.MustCompile(`TestMoreThanRedisHoldsPassesThroughBothTiers|TestTheLiveTableOfASaturatedTopicLoads`)
+var alone = regexp.MustCompile(
+	`TestMoreThanRedisHoldsPassesThroughBothTiers|TestTheLiveTableOfASaturatedTopicLoads|TestMainJob \(race broker\)`)
 
 // longest match the names of the jobs that take minutes, longest first. They start first, so that a phase does not end
 // with one of them alone. The report of .ci/run has the times.

@@ -25,8 +25,10 @@ var errNotSent = errors.New("the record was not sent, because an earlier one fai
 // batch that the broker finds too large. So the chunker sends one chunk of records at a time, and resends a refused one
 // in halves; only a record that is too large on its own fails. Records keep their order within each partition.
 type chunker struct {
-	client *kgo.Client     // with ManualFlushing, so that a chunk is one batch in each partition
+	client *kgo.Client     // with the chunker's options
 	ctx    context.Context // ends the wait for acknowledgements
+
+	buffering sync.Mutex // held while the client is given a chunk
 
 	mu      sync.Mutex
 	pending []pendingRecord
@@ -44,6 +46,19 @@ type pendingRecord struct {
 }
 
 func (p pendingRecord) size() int { return messages.Size(p.record) + recordFraming }
+
+// options make the client send a chunk only when it is complete, which usually gives one batch in each partition.
+func (c *chunker) options() []kgo.Opt {
+	return []kgo.Opt{kgo.ManualFlushing(), kgo.MaxBufferedRecords(maxChunkRecords), kgo.WithHooks(c)}
+}
+
+// OnBrokerRead holds an answer back until the client has the whole chunk. If kgo's sender is still running from the last
+// flush, it sends the start of a chunk early. A refusal fails only the records that are buffered by then, so the rest of
+// the chunk would overtake the refused ones.
+func (c *chunker) OnBrokerRead(kgo.BrokerMetadata, int16, int, time.Duration, time.Duration, error) {
+	c.buffering.Lock()
+	defer c.buffering.Unlock()
+}
 
 // add queues a record, and blocks while a full chunk is sent. The records after a failed one get errNotSent.
 func (c *chunker) add(r *kgo.Record, done func(error)) {
@@ -108,12 +123,16 @@ func (c *chunker) sendPending() {
 func (c *chunker) send(chunk []pendingRecord) bool {
 	var outcomes sync.WaitGroup
 	outcomes.Add(len(chunk))
+
+	c.buffering.Lock()
 	for i := range chunk {
 		c.client.Produce(context.Background(), chunk[i].record, func(_ *kgo.Record, err error) {
 			chunk[i].err = err
 			outcomes.Done()
 		})
 	}
+	c.buffering.Unlock()
+
 	if c.client.Flush(c.ctx) != nil {
 		return false
 	}

@@ -46,7 +46,7 @@ func (p *producer) options(codec kgo.CompressionCodec) []kgo.Opt {
 		kgo.ProducerBatchCompression(codec), kgo.WithLogger(&p.refusal),
 	}
 	if p.limit == 0 {
-		options = append(options, kgo.ManualFlushing(), kgo.MaxBufferedRecords(maxChunkRecords))
+		options = append(options, p.chunks.options()...)
 	}
 	return append(options, p.sizeOptions()...)
 }

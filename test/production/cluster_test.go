@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -148,14 +149,12 @@ func TestLagMetricLeavesOutDeletedRecords(t *testing.T) {
 func TestBatchOf100000RecordsIsStored(t *testing.T) {
 	const records = 100_000
 	f := startFleet(t, 1)
-	c := f.client(kgo.ManualFlushing(), kgo.MaxBufferedRecords(records), kgo.ProducerBatchMaxBytes(4<<20),
-		kgo.ProducerBatchCompression(kgo.ZstdCompression()))
-	var first kgo.FirstErrPromise
-	for i := range records {
-		c.Produce(f.ctx, &kgo.Record{Value: fmt.Appendf(nil, "%08d", i)}, first.Promise())
+	values := make([][]byte, records)
+	for i := range values {
+		values[i] = fmt.Appendf(nil, "%08d", i)
 	}
-	f.must(nil, c.Flush(f.ctx))
-	f.must(nil, first.Err())
+
+	f.must(nil, harness.ProduceBatch(t, f.Seeds()[0], "t", harness.Batch(batch.Zstd, values...)))
 	ends, err := f.admin.ListEndOffsets(f.ctx, "t")
 	if err != nil || ends["t"][0].Offset != records {
 		t.Errorf("the log ends at %d, %v", ends["t"][0].Offset, err)

@@ -3,7 +3,6 @@ package production
 import (
 	"encoding/json"
 	"fmt"
-	"hash/crc32"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -84,22 +83,9 @@ func awaitNotReady(t *testing.T, b *harness.Broker, reason string) {
 // expectRetriableError sends one record to partition 0 at a broker.
 func expectRetriableError(t *testing.T, b *harness.Broker, topic string) {
 	t.Helper()
-	record := kmsg.Record{Length: 6}
-	batch := kmsg.RecordBatch{Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: 1}
-	batch.Records = record.AppendTo(nil)
-	batch.Length = int32(len(batch.AppendTo(nil)) - 12)
-	batch.CRC = int32(crc32.Checksum(batch.AppendTo(nil)[21:], crc32.MakeTable(crc32.Castagnoli)))
-	request := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{
-		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.AppendTo(nil)}}},
-	}}
-	client := manualClient(t, []string{b.Addr}, kgo.MaxVersions(kversion.V3_0_0())) // topics by name
-	response, err := request.RequestWith(t.Context(), client.SeedBrokers()[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := response.Topics[0].Partitions[0]
-	if err := kerr.ErrorForCode(p.ErrorCode); !kerr.IsRetriable(err) || err == kerr.CorruptMessage {
-		t.Errorf("produced to %s at offset %d with error %v, want a retriable one", topic, p.BaseOffset, err)
+	err := harness.ProduceBatch(t, b.Addr, topic, harness.Batch(batch.None, nil))
+	if !kerr.IsRetriable(err) || err == kerr.CorruptMessage {
+		t.Errorf("produced to %s with error %v, want a retriable one", topic, err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/schema/codec"
@@ -100,10 +101,11 @@ func TestValidationRefusesBadRecordsInEveryLayout(t *testing.T) {
 				createValidated(t, plain, topic, mode)
 			}
 			registerAndEncode(t, b, "exempt-value", validatedSchemas[0])
-			codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.ZstdCompression(), kgo.GzipCompression()}
+			codecs := []batch.Codec{batch.None, batch.Zstd, batch.Gzip}
 			for i, def := range validatedSchemas {
-				client := validatingClient(t, b, kgo.ProducerBatchCompression(codecs[i]), kgo.ManualFlushing())
-				checkValidation(t, client, registerAndEncode(t, b, "orders-value", def))
+				good := registerAndEncode(t, b, "orders-value", def)
+				checkBatchesAreValidatedWhole(t, b, codecs[i], good)
+				checkProducerGoesOnAfterARefusal(t, plain, good)
 			}
 			for _, topic := range []string{"exempt", "no-subject"} {
 				r := &kgo.Record{Topic: topic, Value: []byte("x")}
@@ -112,41 +114,38 @@ func TestValidationRefusesBadRecordsInEveryLayout(t *testing.T) {
 				}
 			}
 			ends, err := kadm.NewClient(plain).ListEndOffsets(t.Context(), "orders")
-			if end, _ := ends.Lookup("orders", 0); err != nil || end.Offset != 3*6 {
+			if end, _ := ends.Lookup("orders", 0); err != nil || end.Offset != 3*5 {
 				t.Errorf("end offset = %+v, %v", end, err)
 			}
-			if _, page := b.Get("/metrics"); !strings.Contains(page, `validation_batches_total{result="refused"} 3`) {
-				t.Error("the metrics do not have three refused batches")
+			if _, page := b.Get("/metrics"); !strings.Contains(page, `validation_batches_total{result="refused"} 6`) {
+				t.Error("the metrics do not have six refused batches")
 			}
 		})
 	}
 }
 
-// checkValidation produces a good batch of three records, a bad batch, and the good one again.
-func checkValidation(t *testing.T, client *kgo.Client, good []byte) {
-	send := func(values ...[]byte) (errs []error) {
-		results := make(chan error, len(values))
-		for _, value := range values {
-			client.Produce(t.Context(), &kgo.Record{Topic: "orders", Value: value},
-				func(_ *kgo.Record, err error) { results <- err })
-		}
-		if err := client.Flush(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		for range values {
-			errs = append(errs, <-results)
-		}
-		return errs
-	}
-	if err := errors.Join(send(good, nil, good)...); err != nil {
+// checkBatchesAreValidatedWhole stores three records.
+func checkBatchesAreValidatedWhole(t *testing.T, b *harness.Broker, codec batch.Codec, good []byte) {
+	err := harness.ProduceBatch(t, b.Addr, "orders", harness.Batch(codec, good, nil, good))
+	if err != nil {
 		t.Fatal(err)
 	}
-	for _, err := range send(good, good, good[:len(good)-1]) {
-		if !errors.Is(err, kerr.InvalidRecord) {
-			t.Errorf("got %v, want INVALID_RECORD", err)
-		}
+
+	err = harness.ProduceBatch(t, b.Addr, "orders", harness.Batch(codec, good, good, good[:len(good)-1]))
+	if !errors.Is(err, kerr.InvalidRecord) {
+		t.Errorf("a batch with a bad record: got %v, want INVALID_RECORD", err)
 	}
-	if err := errors.Join(send(good, nil, good)...); err != nil {
-		t.Fatal(err)
+}
+
+// checkProducerGoesOnAfterARefusal stores two records with an idempotent client.
+func checkProducerGoesOnAfterARefusal(t *testing.T, client *kgo.Client, good []byte) {
+	for i, step := range []struct {
+		value []byte
+		want  error
+	}{{good, nil}, {good[:len(good)-1], kerr.InvalidRecord}, {good, nil}} {
+		err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: step.value}).FirstErr()
+		if !errors.Is(err, step.want) {
+			t.Errorf("record %d: got %v, want %v", i, err, step.want)
+		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -33,13 +33,8 @@ func (tt *typedTables) expectDictionaries(topic string, want ...bool) {
 
 // produceBatch sends a value n times in one batch, which is copied to one file.
 func (tt *typedTables) produceBatch(topic, value string, n int) {
-	client := connect(tt.T, tt.broker.Addr, kgo.ManualFlushing())
-	var sent kgo.FirstErrPromise
-	for range n {
-		client.Produce(tt.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}, sent.Promise())
-	}
-	check(tt.T, client.Flush(tt.Context()))
-	check(tt.T, sent.Err())
+	values := slices.Repeat([][]byte{[]byte(value)}, n)
+	check(tt.T, harness.ProduceBatch(tt.T, tt.broker.Addr, topic, harness.Batch(batch.Snappy, values...)))
 }
 
 func TestFilesGetDictionariesOnRequestAndFormat6StillReadsThem(t *testing.T) {

@@ -12,12 +12,32 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/test/harness"
 	"github.com/korvet-io/korvet/test/harness/kubernetes"
 	"github.com/korvet-io/korvet/test/harness/program"
 )
 
 // lastChartWithoutPeers is the commit of 0.3.0.
 const lastChartWithoutPeers = "992d2be0"
+
+// With --reuse-values, Helm takes the installed chart's defaults, which lack the keys that were added since.
+func TestTheChartRendersWithTheValuesOfEachRelease(t *testing.T) {
+	for _, commit := range harness.Releases()[1:] { // the first has no chart
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, os.DirFS(chart)); err != nil {
+			t.Fatal(err)
+		}
+		values := program.Run(t, "git", "show", commit+":deploy/helm/korvet/values.yaml")
+		if err := os.WriteFile(filepath.Join(dir, "values.yaml"), values, 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		rendered := program.Run(t, "helm", "template", "k", dir, "--set", "korvet.redis.uri=redis://mine")
+		if !strings.Contains(string(rendered), "redis://mine") {
+			t.Errorf("with the values of %s, the chart does not use the named Redis:\n%s", commit, rendered)
+		}
+	}
+}
 
 func TestTheChartOnKubernetes(t *testing.T) {
 	if os.Getenv("KORVET_TEST_LONG") == "" {

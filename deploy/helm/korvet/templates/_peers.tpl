@@ -72,7 +72,7 @@
 {{- fail "the chart sets korvet.redis.data-dir, so that the data is in the volume" }}
 {{- end }}
 {{- $listeners := concat (list .Values.korvet.broker .Values.korvet.http) (.Values.korvet.broker.listeners | default list) }}
-{{- if .Values.external.enabled }}{{ $listeners = append $listeners .Values.external }}{{ end }}
+{{- if (.Values.external).enabled }}{{ $listeners = append $listeners .Values.external }}{{ end }}
 {{- range $listeners }}
 {{- if eq (int .port) (int $peers.port) }}{{ fail (printf "a listener has port %d: choose another peers.port" (int .port)) }}{{ end }}
 {{- end }}

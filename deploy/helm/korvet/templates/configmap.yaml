@@ -6,7 +6,7 @@ metadata:
 data:
   korvet.yml: |
     korvet: {{- include "korvet.settings" . | nindent 6 }}
-  {{- if .Values.external.enabled }}
+  {{- if (.Values.external).enabled }}
   {{- range $id := until (int .Values.replicas) }}
   {{- $external := $.Values.external }}
   {{- $listener := merge (dict "name" "external" "port" $external.port) (deepCopy $external.listener) }}

@@ -1,4 +1,4 @@
-{{- if .Values.external.enabled }}
+{{- if (.Values.external).enabled }}
 {{- include "korvet.checkExternal" . }}
 {{- $external := .Values.external }}
 {{- $nodePort := eq $external.type "NodePort" }}

@@ -61,7 +61,7 @@ spec:
         fsGroup: {{ int64 .Values.peers.volume.group }}
         fsGroupChangePolicy: OnRootMismatch
         {{- end }}
-      {{- if .Values.peers.restore }}
+      {{- if (.Values.peers).restore }}
       {{- if not $replicated }}{{ fail "peers.restore needs a replicated cluster: see docs/guides/backup.md for your own Redis" }}{{ end }}
       initContainers:
         - name: restore # once, on the first pod, from which the others copy
@@ -80,7 +80,7 @@ spec:
       containers:
         - name: korvet
           {{- include "korvet.container" . | nindent 10 }}
-          args: [server, --config, "/etc/korvet/korvet{{ if .Values.external.enabled }}-$(KORVET_BROKER_ID){{ end }}.yml"]
+          args: [server, --config, "/etc/korvet/korvet{{ if (.Values.external).enabled }}-$(KORVET_BROKER_ID){{ end }}.yml"]
           env:
             - name: XDG_CACHE_HOME # for the lock file with which a restarted container takes its partitions back at once
               value: /tmp/cache
@@ -89,7 +89,7 @@ spec:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
             - name: KORVET_BROKER_ADVERTISED_HOST
               value: {{ include "korvet.host" (list . "$(KORVET_BROKER_ID)") }}
-            {{- if and .Values.external.enabled (not .Values.external.host) }}
+            {{- if and (.Values.external).enabled (not (.Values.external).host) }}
             - name: KORVET_BROKER_LISTENERS_{{ len (.Values.korvet.broker.listeners | default list) }}_ADVERTISED_HOST
               valueFrom:
                 fieldRef: {fieldPath: status.hostIP}
@@ -97,7 +97,7 @@ spec:
           ports:
             - {name: kafka, containerPort: {{ .Values.korvet.broker.port }}}
             - {name: http, containerPort: {{ .Values.korvet.http.port }}}
-            {{- if .Values.external.enabled }}
+            {{- if (.Values.external).enabled }}
             - {name: external, containerPort: {{ .Values.external.port }}}
             {{- end }}
             {{- if $replicated }}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Puts helm, promtool and prometheus in .cache/tools/bin, where a package manager has them.
-# With the argument "kubernetes", it adds the control plane that `make test-long` installs the chart on.
+# With the argument "kubernetes", it adds the control plane that the full level and `make test-long` install the chart on.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/packages.sh

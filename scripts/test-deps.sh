@@ -23,8 +23,9 @@ for part in engines cli data serializers; do test/readers/install.sh "$part" >/d
 scripts/deploy-tools.sh
 
 if [[ ${1:-} == full ]]; then
-  for part in debezium spark; do test/readers/install.sh "$part" >/dev/null; done
+  for part in debezium rest spark; do test/readers/install.sh "$part" >/dev/null; done
   for system in flink mirrormaker; do test/ecosystem/install.sh "$system" >/dev/null; done
   scripts/kerberos.sh >/dev/null
+  scripts/deploy-tools.sh kubernetes
   for store in garage seaweedfs minio azurite adlfs hadoop; do test/stores/install.sh "$store" >/dev/null; done
 fi

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"encoding/json"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -69,8 +68,8 @@ func TestLayoutAdviceOmitsTopicsThatTheCallerMayNotSee(t *testing.T) {
 }
 
 func TestABusyRedisBringsLayoutAdvice(t *testing.T) {
-	if os.Getenv("KORVET_TEST_LONG") == "" {
-		t.Skip("needs a whole core for Redis: set KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("needs a whole core for Redis")
 	}
 	p, a := start(t, harness.Profile{Brokers: 2, FileTier: true, Args: []string{"--korvet.metrics.max-topics=1"}})
 	client := kafka(t, p, kgo.DefaultProduceTopic("clicks"), kgo.MaxBufferedRecords(100_000))

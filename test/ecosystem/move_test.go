@@ -3,7 +3,6 @@ package ecosystem_test
 import (
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -228,9 +227,6 @@ func TestTheGuideMovesFromApacheKafkaAndBack(t *testing.T) {
 }
 
 func TestAGroupStreamsAndSparkContinueAfterAMoveThroughKills(t *testing.T) {
-	if os.Getenv("KORVET_TEST_LONG") != "1" {
-		t.Skip("set KORVET_TEST_LONG=1")
-	}
 	m := newMove(t, "app.")
 	flags := []string{"migrate", "--keep-offsets", "--topics", "app.*", "-b", m.kafka.addr, "--to-bootstrap-server", m.to.broker.Addr}
 	run := func() *child { return start(t, "migrate", harness.Binary(t), append(flags, "--run")...) }

@@ -2,7 +2,6 @@ package production
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -70,8 +69,8 @@ func TestThreeBrokersShareTheCopiesOfOneTopic(t *testing.T) {
 }
 
 func TestCopiesGoOnWhileHelpersStallAndDie(t *testing.T) {
-	if os.Getenv("KORVET_TEST_LONG") == "" {
-		t.Skip("waits for default timeouts: set KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("waits for default timeouts")
 	}
 	t.Parallel()
 	p := harness.StartProduction(t, harness.Profile{MaxMemory: "48mb"})
@@ -102,8 +101,8 @@ func TestCopiesGoOnWhileHelpersStallAndDie(t *testing.T) {
 }
 
 func TestWorkersOfAnEarlierReleaseGetNoTasks(t *testing.T) {
-	if os.Getenv("KORVET_TEST_LONG") == "" {
-		t.Skip("slow: set KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("builds an earlier release")
 	}
 	t.Parallel()
 	redis := redistest.Start(t, "--maxmemory", "48mb")

@@ -163,8 +163,8 @@ func TestHistoryOutlivesTheLogAndRedis(t *testing.T) {
 }
 
 func TestHistoryWithDefaultSettings(t *testing.T) {
-	if os.Getenv("KORVET_TEST_LONG") == "" {
-		t.Skip("waits for default ticks: set KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("waits for default ticks")
 	}
 	startHistoryRig(t).outlivesTheLogAndRedis()
 }

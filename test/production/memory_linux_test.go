@@ -69,8 +69,8 @@ func TestStalledClientsNeitherExhaustMemoryNorStarveOthers(t *testing.T) {
 }
 
 func TestColdFetchesStayWithinTheMemoryBudget(t *testing.T) {
-	if os.Getenv("KORVET_TEST_LONG") == "" {
-		t.Skip("set KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("produces 700 MB")
 	}
 	p := harness.StartProduction(t, harness.Profile{FileTier: true})
 	b, job := p.Brokers[0], tieredJob(t, p, 100)

@@ -3,7 +3,6 @@ package production
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -52,8 +51,8 @@ func TestSmallTableIsWidenedBeforeItsNewRowsAppear(t *testing.T) {
 }
 
 func TestLargeTableIsBackfilledUnderMemoryPressure(t *testing.T) {
-	if os.Getenv("KORVET_TEST_LONG") != "1" {
-		t.Skip("waits for default ticks: set KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("waits for default ticks")
 	}
 	t.Parallel()
 	p := harness.StartProduction(t, harness.Profile{MaxMemory: "64mb"})

@@ -15,8 +15,8 @@ import (
 
 // The times are logged for docs/reference/benchmarks.md.
 func TestAnAggregateEqualsThatOfAPlainParquetFile(t *testing.T) {
-	if !long() {
-		t.Skip("needs KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("copies four million rows")
 	}
 	const rows = 4_000_000
 	w, random := newWorld(t, "file://"+t.TempDir(), ""), rand.New(rand.NewPCG(1, 2))

@@ -47,14 +47,14 @@ type busy struct {
 	replays   int
 }
 
-// busyCommits is the number of commits per engine. The test runs only in the long form, since it starts Spark.
+// busyCommits is the number of commits per engine.
 const busyCommits = 4
 
 // Continuous engine commits disturb neither copying nor consumers, and copying does not starve the engines, on a
 // directory or an object store.
 func TestEnginesCommitContinuouslyWhileKorvetCopies(t *testing.T) {
-	if !long() {
-		return
+	if testing.Short() {
+		t.Skip("starts Spark")
 	}
 	home := install(t, "engines")
 	install(t, "spark")

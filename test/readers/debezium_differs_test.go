@@ -16,8 +16,8 @@ const largeValues = `CREATE TABLE customers (id int PRIMARY KEY, name text, body
 	FROM generate_series(1, 1000) i`
 
 func TestDebeziumTablesThatDifferFromTheirSourceAreReported(t *testing.T) {
-	if !long() {
-		t.Skip("needs KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("starts Debezium")
 	}
 	home := install(t, "debezium")
 	w, p := newWorld(t, "file://"+t.TempDir(), ""), postgres.Start(t, home)

@@ -23,8 +23,8 @@ var flattenings = []struct {
 }
 
 func TestFlattenedDebeziumTablesEqualTheirSource(t *testing.T) {
-	if !long() {
-		t.Skip("needs KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("starts Debezium")
 	}
 	home := install(t, "debezium")
 	w, p := newWorld(t, "file://"+t.TempDir(), ""), postgres.Start(t, home)

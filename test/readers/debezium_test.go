@@ -122,8 +122,8 @@ func (w *world) awaitProduced(records int, topics ...string) {
 }
 
 func TestDebeziumTablesEqualTheirSource(t *testing.T) {
-	if !long() {
-		t.Skip("needs KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("starts Debezium")
 	}
 	home := install(t, "debezium")
 	w, p := newWorld(t, "file://"+t.TempDir(), ""), postgres.Start(t, home)

@@ -121,8 +121,8 @@ func TestConsumersStopGettingRowsThatEnginesDelete(t *testing.T) {
 }
 
 func TestDeletionsWithDefaultSettings(t *testing.T) {
-	if !long() {
-		t.Skip("waits for default ticks: set KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("waits for default ticks")
 	}
 	w, p := clusterWorld(t, "record")
 	w.trim(t, 100)

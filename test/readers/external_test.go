@@ -126,8 +126,8 @@ func (f *externalCatalog) table(location string, skew *time.Duration) *tables.Ta
 }
 
 func TestTablesInARESTCatalog(t *testing.T) {
-	if !long() {
-		return
+	if testing.Short() {
+		t.Skip("starts Iceberg's REST server")
 	}
 	t.Run("file", func(t *testing.T) {
 		f := restCatalog(t, place{path: "file://" + t.TempDir()})

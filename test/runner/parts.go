@@ -19,6 +19,14 @@ type selection struct {
 	variant *variant
 }
 
+// named gives each test its own selection, so that a name that no longer exists is an error.
+func named(pkg string, tests ...string) (selected []selection) {
+	for _, test := range tests {
+		selected = append(selected, selection{pkg, "^" + test + "$", plain})
+	}
+	return selected
+}
+
 // isWhole reports whether all tests of the package share a process.
 func (s selection) isWhole() bool { return s.variant.short && s.tests == "" }
 
@@ -84,7 +92,7 @@ func selectSuites() ([]selection, error) {
 	runsElsewhere := func(s selection) bool {
 		return slices.Contains([]string{"test/layout", "test/production", "test/deployed"}, s.pkg)
 	}
-	return slices.DeleteFunc(selected, runsElsewhere), err
+	return append(slices.DeleteFunc(selected, runsElsewhere), onKubernetes), err
 }
 
 // quickLog has the output of the last `make test`.

@@ -38,20 +38,32 @@ var needClouds = []string{
 }
 
 // core is what every change must pass of the suites. A test joins it after `scripts/test.sh -count 10 core` has passed.
-var core = []selection{
-	{"test/conformance", "", plain},
-	{"test/documents", "", plain},
-	{"test/model", "", plain},
-	{"test/runner", "", plain},
-	{"test/sim", "", plain},
-	{"test/examples", "^TestEachOrderGetsOneInvoice|^TestPythonEvents", plain},
-	{"test/upgrade", "^TestFormat.*OpensWhole$", plain},
-	{"test/production", "^TestMoreThanRedisHoldsPassesThroughBothTiers$", plain},
-	{"test/readers", "^TestMainJob$", plain},
-	{"internal/query/engine", "Guard|Exact|AfterManyRows", plain},
-	{"test/replicated", "^TestWritesGoOnWhenThePrimaryCrashes$", plain},
-	{"test/backup", "^TestABackupUnderTrafficIsRestoredAtAnotherPath$", plain},
-}
+var core = slices.Concat(
+	[]selection{
+		{"test/conformance", "", plain},
+		{"test/documents", "", plain},
+		{"test/model", "", plain},
+		{"test/runner", "", plain},
+		{"test/sim", "", plain},
+		{"test/examples", "^TestEachOrderGetsOneInvoice|^TestPythonEvents", plain},
+		{"test/upgrade", "^TestFormat.*OpensWhole$", plain},
+		{"internal/query/engine", "Guard|Exact|AfterManyRows", plain},
+	},
+	named("test/production", "TestMoreThanRedisHoldsPassesThroughBothTiers"),
+	named("test/readers", "TestMainJob", "TestEnginesReadWhatWasProduced", "TestEnginesSeeOneRowPerLiveKey"),
+	named("test/faults",
+		"TestBrokerKilledAtRandomMoments", "TestRedisKilledAtRandomMoments", "TestTiersUnderKills",
+		"TestGroupsSurviveBrokerKills", "TestResumedBrokerIsFencedByItsSuccessor", "TestAcksAllWaitsForTheReplica",
+		"TestFullRedisRefusesWritesServesReadsAndRecovers", "TestWhatClientsBuildOnSurvivesAPowerFailure"),
+	named("test/replicated",
+		"TestWritesGoOnWhenThePrimaryCrashes", "TestAfterAPowerFailureTheMemberWithMostDataWins",
+		"TestAnACLOutlastsThePrimaryThatStoredIt", "TestMinInsyncReplicasCountsMachines"),
+	named("test/backup",
+		"TestABackupUnderTrafficIsRestoredAtAnotherPath", "TestATopicReturnsWithItsSchemas", "TestEveryDamagedFileIsNoticed"),
+)
+
+// onKubernetes runs only in the long form, because the core has the rest of its suite.
+var onKubernetes = selection{"test/documents", "^TestTheChartOnKubernetes$", long}
 
 // onRaceBroker are the main job, a failover and a backup, on a korvet that is built with the race detector.
 var onRaceBroker = []selection{
@@ -81,12 +93,13 @@ func onOtherRedis() []selection {
 	return selected
 }
 
-// heavy matches the names of the jobs that start a JVM, a browser or a compiler.
-var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|tools)\b|Debezium|HDFS`)
+// heavy matches the names of the jobs that start a JVM, a browser, a compiler or Kubernetes.
+var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|tools)\b|` +
+	`Debezium|HDFS|InARESTCatalog|EnginesCommitContinuously|OnKubernetes \(long\)`)
 
 // alone matches the names of the jobs that saturate a broker with default timeouts, and so need the whole machine.
-var alone = regexp.MustCompile(
-	`TestMoreThanRedisHoldsPassesThroughBothTiers|TestTheLiveTableOfASaturatedTopicLoads|TestMainJob \(race broker\)`)
+var alone = regexp.MustCompile(`TestMoreThanRedisHoldsPassesThroughBothTiers|TestTheLiveTableOfASaturatedTopicLoads|` +
+	`TestABusyRedisBringsLayoutAdvice|TestMainJob \(race broker\)`)
 
 // longest match the names of the jobs that take minutes, longest first. They start first, so that a phase does not end
 // with one of them alone. The report of .ci/run has the times.

@@ -23,6 +23,7 @@ var (
 	plain      = &variant{}
 	short      = &variant{name: "short", short: true}
 	race       = &variant{name: "race", short: true, race: true}
+	long       = &variant{name: "long", prepare: func() ([]string, error) { return []string{"KORVET_TEST_LONG=1"}, nil }}
 	raceBroker = &variant{name: "race broker", prepare: func() ([]string, error) {
 		binary, err := buildKorvet("korvet-race", "-race", leanTags)
 		return []string{binaryVariable + "=" + binary}, err

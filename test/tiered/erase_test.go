@@ -315,8 +315,8 @@ func TestErasureReachesHistoryAndClusteredFiles(t *testing.T) {
 
 // The tier is in the data directory, or the cluster replicates its own Redis.
 func TestErasureWithDefaultSettings(t *testing.T) {
-	if os.Getenv("KORVET_TEST_LONG") == "" {
-		t.Skip("waits for default ticks: set KORVET_TEST_LONG=1")
+	if testing.Short() {
+		t.Skip("waits for default ticks")
 	}
 	begin := func(t *testing.T, w *world, settings []string) *erasing {
 		w.connect()

@@ -111,6 +111,11 @@ func (c *Configs) AlterConfig(
 	if err := c.conn.ready(); err != nil {
 		return fmt.Errorf("alter settings of %s: %w", resource, err)
 	}
+	// Otherwise change could abort because of settings that another broker has replaced.
+	if err := c.refresh(ctx); err != nil {
+		return fmt.Errorf("alter settings of %s: %w", resource, err)
+	}
+
 	for range maxConfigTries {
 		cur := c.current.Load()
 		before, known := cur.byResource[resource]

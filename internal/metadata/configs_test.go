@@ -57,6 +57,20 @@ func TestSettingsReachTheOtherBrokersWithTheirNextHeartbeatAndSurvive(t *testing
 	}
 }
 
+func TestAChangeSeesTheSettingsOfAnotherBrokerBeforeTheNextHeartbeat(t *testing.T) {
+	redis := redistest.Start(t)
+	a, b := open(t, redis, options(t, 1)), open(t, redis, options(t, 2))
+	alterConfig(t, a, GroupConfigs, "g", set("x", "1"))
+
+	alterConfig(t, b, GroupConfigs, "g", func(have map[string]string) (map[string]string, error) {
+		if have["x"] != "1" {
+			return nil, errors.New("y needs x")
+		}
+		return set("y", "2")(have)
+	})
+	expectConfig(t, b, GroupConfigs, "g", map[string]string{"x": "1", "y": "2"})
+}
+
 func TestChangesOfTheSameSettingsByTwoBrokersAreNotLost(t *testing.T) {
 	redis := redistest.Start(t)
 	stores := []*Store{open(t, redis, options(t, 1)), open(t, redis, options(t, 2))}

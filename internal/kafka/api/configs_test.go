@@ -372,6 +372,23 @@ func TestAlterConfigsReplacesAllSettings(t *testing.T) {
 	}
 }
 
+func TestAChangeIsCheckedAgainstWhatAnotherBrokerHasJustStored(t *testing.T) {
+	b := newBroker(t, nil)
+	if got := b.alter(topicResource, "t", changes(change(opSet, "max.compaction.lag.ms", "1000"))); got != "OK" {
+		t.Fatalf("response %s", got)
+	}
+	before := b.topics.byName["t"]
+	if got := b.alter(topicResource, "t", changes(change(opSet, "max.compaction.lag.ms", "9000"))); got != "OK" {
+		t.Fatalf("response %s", got)
+	}
+
+	b.deps.Topics = &staleTopics{fakeTopics: b.topics, cached: before}
+	b.rebuild()
+	if got := b.alter(topicResource, "t", changes(change(opSet, "min.compaction.lag.ms", "5000"))); got != "OK" {
+		t.Errorf("response %s, although the maximum is higher by now", got)
+	}
+}
+
 func TestConflictingChangesAreRetried(t *testing.T) {
 	b := newBroker(t, nil)
 	b.deps.Topics = &racingTopics{fakeTopics: b.topics, races: 3}

@@ -38,6 +38,26 @@ func (r *racingTopics) Alter(
 	return r.fakeTopics.Alter(ctx, t, partitions, configs)
 }
 
+func (*fakeTopics) RefreshTopics(context.Context) error { return nil }
+
+// staleTopics simulates a broker that has not yet seen another broker's change of a topic.
+type staleTopics struct {
+	*fakeTopics
+	cached *metadata.Topic
+}
+
+func (s *staleTopics) Topic(ctx context.Context, name string) (*metadata.Topic, error) {
+	if s.cached != nil {
+		return s.cached, nil
+	}
+	return s.fakeTopics.Topic(ctx, name)
+}
+
+func (s *staleTopics) RefreshTopics(context.Context) error {
+	s.cached = nil
+	return nil
+}
+
 func (*fakeCluster) Revalidate(context.Context)       {}
 func (*fakeCluster) AwaitPropagation(context.Context) {}
 

@@ -18,6 +18,8 @@ type Topics interface {
 	TopicByID(ctx context.Context, id uuid.UUID) (*metadata.Topic, error)
 	// All returns the topics in this broker's memory, sorted by name. The caller must not modify the list.
 	All() []*metadata.Topic
+	// RefreshTopics makes the memory include every change from before the call. Errors: ErrUnavailable.
+	RefreshTopics(ctx context.Context) error
 	// Create commits a new topic, which every broker can find once it returns. configs must be canonical. Errors:
 	// ErrTopicExists, ErrUnavailable. After ErrUnavailable the topic may exist, unless the error is also ErrFull or
 	// ErrNotSaved.

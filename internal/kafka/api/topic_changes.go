@@ -105,6 +105,12 @@ func (e *topicEditor) alterTopic(
 	ctx context.Context, name string, validateOnly bool,
 	change func(*metadata.Topic) (partitions int32, configs map[string]string, err error),
 ) error {
+	// Alter notices a stale topic, but a refusal by change never reaches it. Another broker may just have stored the
+	// setting that this change depends on.
+	if err := e.topics.RefreshTopics(ctx); err != nil {
+		return err
+	}
+
 	for try := 1; ; try++ {
 		t, err := e.topics.Topic(ctx, name)
 		if err != nil {

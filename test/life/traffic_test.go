@@ -109,7 +109,7 @@ func (f *traffic) round(ctx context.Context, topics []*topic) error {
 		return fmt.Errorf("begin a transaction: %w", err)
 	}
 	f.transactions++
-	inside := f.draw(topics, f.transactions)
+	inside := f.drawTransaction(topics)
 	failure := send(ctx, f.transactional, inside)
 
 	outside := f.draw(topics, 0)
@@ -142,6 +142,15 @@ func (f *traffic) round(ctx context.Context, topics []*topic) error {
 	}
 	f.failures++
 	return f.replaceTransactional(ctx)
+}
+
+// drawTransaction returns at least one record. A client tells no broker of an empty transaction, so the abort that a
+// restart of Redis demands would fall to a later one, in a step that allows none.
+func (f *traffic) drawTransaction(topics []*topic) (deliveries []delivery) {
+	for len(deliveries) == 0 {
+		deliveries = f.draw(topics, f.transactions)
+	}
+	return deliveries
 }
 
 // draw returns a few new records for each topic.

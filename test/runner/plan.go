@@ -104,7 +104,8 @@ var alone = regexp.MustCompile(`TestMoreThanRedisHoldsPassesThroughBothTiers|Tes
 // longest match the names of the jobs that take minutes, longest first. They start first, so that a phase does not end
 // with one of them alone. The report of .ci/run has the times.
 var longest = []*regexp.Regexp{
-	regexp.MustCompile(`TestClients$|TestFranzGo|TestLifeOf|KeepsTheContract|KeepTheContract|OneBadMachine|race broker`),
+	regexp.MustCompile(`TestClients$|TestFranzGo|TestLifeOf|KeepsTheContract|KeepTheContract|OneBadMachine|race broker|` +
+		`EnginesCommitContinuously`),
 	regexp.MustCompile(`^test/(install|monitoring|stores|work) |TestMainJob|Soak$|^test/production \(short\)`),
 	regexp.MustCompile(`OneByOneUnderLoad|CopiedInAnyOrder|^test/(conformance|documents|ecosystem|model) |storage/partition`),
 }

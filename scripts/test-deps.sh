@@ -23,6 +23,7 @@ for part in engines cli data serializers; do test/readers/install.sh "$part" >/d
 scripts/deploy-tools.sh
 
 if [[ ${1:-} == full ]]; then
+  GOWORK=off go mod download # test/install needs the modules that no build of korvet fetches, too
   for part in debezium rest spark; do test/readers/install.sh "$part" >/dev/null; done
   for system in flink mirrormaker; do test/ecosystem/install.sh "$system" >/dev/null; done
   scripts/kerberos.sh >/dev/null

@@ -71,7 +71,11 @@ func TestABusyRedisBringsLayoutAdvice(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a whole core for Redis")
 	}
-	p, a := start(t, harness.Profile{Brokers: 2, FileTier: true, Args: []string{"--korvet.metrics.max-topics=1"}})
+
+	// A new topic gets advice after about 15 s. Redis must stay busy until then, and a full one would be idle.
+	p, a := start(t, harness.Profile{
+		Brokers: 2, FileTier: true, MaxMemory: "0", Args: []string{"--korvet.metrics.max-topics=1"},
+	})
 	client := kafka(t, p, kgo.DefaultProduceTopic("clicks"), kgo.MaxBufferedRecords(100_000))
 	_, err := kadm.NewClient(client).CreateTopics(t.Context(), 2, 1, nil, "first", "clicks")
 	check(t, err)

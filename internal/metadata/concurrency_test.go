@@ -15,7 +15,6 @@ import (
 func TestMemoryAgreesWithRedisAfterAnyRace(t *testing.T) {
 	redis := redistest.Start(t)
 	opt := options(t, 1)
-	opt.MissInterval = 1 // ask Redis at every miss
 	other := opt
 	other.BrokerID = 2
 	stores := []*Store{open(t, redis, opt), open(t, redis, other)}

@@ -33,8 +33,6 @@ type Options struct {
 	Timeout   time.Duration // bounds each Redis call
 	Heartbeat time.Duration // heartbeat interval; 2 s by default
 	Stale     time.Duration // a broker without a heartbeat for this long counts as dead; 6 s by default
-	// MissInterval is the minimum time between two Redis lookups of the same unknown topic; 50 ms by default.
-	MissInterval time.Duration
 
 	// AwaitCatchUp, if set, is called before a topic is created or altered or gets a table. It returns once Redis cannot
 	// have forgotten anything of that name that the object store knows, or else ErrUnavailable.
@@ -60,7 +58,6 @@ type Options struct {
 func (o *Options) setDefaults() {
 	o.Heartbeat = cmp.Or(o.Heartbeat, 2*time.Second)
 	o.Stale = cmp.Or(o.Stale, 6*time.Second)
-	o.MissInterval = cmp.Or(o.MissInterval, 50*time.Millisecond)
 	if o.Random == nil {
 		o.Random = rand.Reader
 	}

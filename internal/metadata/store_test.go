@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -64,6 +63,25 @@ func TestTopicCreatedOnOneBrokerIsFoundOnAnotherAtOnce(t *testing.T) {
 		if byID, err := b.Topics.TopicByID(t.Context(), created.ID); err != nil || byID.Name != created.Name {
 			t.Fatalf("by id on the other broker: %+v, %v, want %s", byID, err, created.Name)
 		}
+	}
+}
+
+func TestATopicIsFoundOnABrokerThatHasJustMissedIt(t *testing.T) {
+	redis := redistest.Start(t)
+	now := time.Now()
+	withoutTime := options(t, 2)
+	withoutTime.Now = func() time.Time { return now }
+	a, b := open(t, redis, options(t, 1)), open(t, redis, withoutTime)
+
+	_, err := b.Topics.Topic(t.Context(), "t")
+	if !errors.Is(err, ErrUnknownTopic) {
+		t.Fatalf("before the creation: %v, want ErrUnknownTopic", err)
+	}
+
+	created := create(t, a, "t")
+	found, err := b.Topics.Topic(t.Context(), "t")
+	if err != nil || found.ID != created.ID {
+		t.Errorf("after the creation: %+v, %v, want id %s", found, err, created.ID)
 	}
 }
 
@@ -286,36 +304,6 @@ func TestFullRedisAcceptsAlterAndDeleteButNotCreate(t *testing.T) {
 	}
 	if err := s.Deletions.DeletionDone(t.Context(), list[0]); err != nil {
 		t.Errorf("end of the deletion: %v", err)
-	}
-}
-
-func TestUnknownNamesAreLookedUpOncePerInterval(t *testing.T) {
-	var mu sync.Mutex
-	clock := time.Unix(1000, 0)
-	lookups := 0
-	m := newMissLimiter(time.Second, func() time.Time { mu.Lock(); defer mu.Unlock(); return clock })
-	ask := func() {
-		if err := m.do(t.Context(), "name:t", func() error { lookups++; return nil }); err != nil {
-			t.Fatal(err)
-		}
-	}
-	ask()
-	ask()
-	if lookups != 1 {
-		t.Errorf("%d lookups within the interval, want 1", lookups)
-	}
-	clock = clock.Add(time.Second)
-	ask()
-	if lookups != 2 {
-		t.Errorf("%d lookups after the interval, want 2", lookups)
-	}
-	for i := range 3 * maxMisses {
-		if err := m.do(t.Context(), fmt.Sprint(i), func() error { return nil }); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if len(m.byKey) > maxMisses {
-		t.Errorf("%d names are remembered, want at most %d", len(m.byKey), maxMisses)
 	}
 }
 

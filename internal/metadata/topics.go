@@ -14,7 +14,6 @@ import (
 type Topics struct {
 	conn      *conn
 	cache     *topicCache
-	misses    *missLimiter
 	deletions *Deletions
 	tables    *TableRegistry
 
@@ -23,9 +22,8 @@ type Topics struct {
 }
 
 func newTopics(conn *conn, cache *topicCache, deletions *Deletions, tables *TableRegistry, opt Options) *Topics {
-	misses := newMissLimiter(opt.MissInterval, opt.Now)
 	return &Topics{
-		conn: conn, cache: cache, misses: misses, deletions: deletions, tables: tables,
+		conn: conn, cache: cache, deletions: deletions, tables: tables,
 		caughtUp: opt.CaughtUp, logServers: opt.LogServers,
 	}
 }

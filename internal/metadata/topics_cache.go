@@ -94,10 +94,21 @@ func (c *topicCache) refresh(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read topics' revision: %w", err)
 	}
-	if cur := c.snapshot(); isCurrent(cur.revision, revision, len(cur.all)) {
+	if c.hasRevision(revision) {
 		return nil
 	}
-	return c.reload(ctx)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.hasRevision(revision) { // of many callers that noticed the same change, only the first reloads
+		return nil
+	}
+	return c.reloadLocked(ctx)
+}
+
+func (c *topicCache) hasRevision(revision string) bool {
+	cur := c.snapshot()
+	return isCurrent(cur.revision, revision, len(cur.all))
 }
 
 // reload replaces the cached topics, and logs and skips invalid entries. It holds the lock while it reads, so that it
@@ -105,7 +116,10 @@ func (c *topicCache) refresh(ctx context.Context) error {
 func (c *topicCache) reload(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.reloadLocked(ctx)
+}
 
+func (c *topicCache) reloadLocked(ctx context.Context) error {
 	stored, err := c.readAll(ctx)
 	if err != nil {
 		return err

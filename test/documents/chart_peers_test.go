@@ -129,8 +129,11 @@ func TestTheChartsContainersFormACluster(t *testing.T) {
 	if out, err := commands[3]("hello\n", "produce", "greetings").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if out, err := commands[0]("", "consume", "greetings", "--exit-at-end").Output(); err != nil || string(out) != "hello\n" {
-		t.Errorf("%v: %s", err, out)
+	var complaints strings.Builder
+	consume := commands[0]("", "consume", "greetings", "--exit-at-end")
+	consume.Stderr = &complaints
+	if out, err := consume.Output(); err != nil || string(out) != "hello\n" {
+		t.Errorf("%v: %s%s", err, out, &complaints)
 	}
 	if out, err := commands[1]("", "cluster", "info").CombinedOutput(); err != nil || !strings.Contains(string(out), ":"+pods[3].kafka) {
 		t.Errorf("%v: %s", err, out)

@@ -69,6 +69,24 @@ func (b *broker) mustProduce(topic string, records ...[]byte) {
 	}
 }
 
+func TestEachFetchLooksUpAnUnknownTopicOnce(t *testing.T) {
+	for version, code := range map[int16]string{12: "UNKNOWN_TOPIC_OR_PARTITION", 13: "UNKNOWN_TOPIC_ID"} {
+		b := newBroker(t, nil)
+		topics := &countedTopics{Topics: b.topics}
+		b.deps.Topics = topics
+		b.rebuild()
+		req := fetchOf("none", 0, 0, 0)
+		req.Topics[0].TopicID = uuid.New()
+
+		for fetches := 1; fetches <= 2; fetches++ {
+			got := summary(b.fetch(req, version))
+			if got != "0:"+code+" 1:"+code+" 2:"+code || topics.lookups != fetches {
+				t.Errorf("v%d: %s, with %d lookups for %d fetches", version, got, topics.lookups, fetches)
+			}
+		}
+	}
+}
+
 func TestFetchInEveryVersion(t *testing.T) {
 	for version := int16(4); version <= 18; version++ {
 		b := newBroker(t, nil)

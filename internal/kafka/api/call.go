@@ -21,6 +21,7 @@ type call struct {
 	access    acl.Access
 	timeMeter *quota.Meter  // of request_percentage; nil without that quota
 	throttle  time.Duration // reported in the response
+	missing   missingTopic
 }
 
 func (c *call) version() int16 { return c.req.Version }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
@@ -17,6 +19,22 @@ func (a unavailableTopics) Topic(ctx context.Context, name string) (*metadata.To
 		return nil, metadata.ErrUnavailable
 	}
 	return t, nil
+}
+
+// countedTopics counts the lookups of topics.
+type countedTopics struct {
+	Topics
+	lookups int
+}
+
+func (c *countedTopics) Topic(ctx context.Context, name string) (*metadata.Topic, error) {
+	c.lookups++
+	return c.Topics.Topic(ctx, name)
+}
+
+func (c *countedTopics) TopicByID(ctx context.Context, id uuid.UUID) (*metadata.Topic, error) {
+	c.lookups++
+	return c.Topics.TopicByID(ctx, id)
 }
 
 // racingTopics simulates another broker that changes the topic just before each of the first calls of Alter.

@@ -27,7 +27,7 @@ type topicLookup struct {
 // that a denial does not reveal whether the topic exists.
 func (l *topicLookup) authorizedTopic(c *call, byID bool, name string, id [16]byte) (*metadata.Topic, error) {
 	if byID {
-		t, err := l.topics.TopicByID(c.ctx, id)
+		t, err := l.find(c, topicRef{byID: true, id: id})
 		if err != nil {
 			return nil, fmt.Errorf("find topic id %x: %w", id, err)
 		}
@@ -39,11 +39,42 @@ func (l *topicLookup) authorizedTopic(c *call, byID bool, name string, id [16]by
 	if err := c.authorize(acl.Topic, name); err != nil {
 		return nil, err
 	}
-	t, err := l.topics.Topic(c.ctx, name)
+	t, err := l.find(c, topicRef{name: name})
 	if err != nil {
 		return nil, fmt.Errorf("find topic %q: %w", name, err)
 	}
 	return t, nil
+}
+
+// topicRef is how a request names a topic.
+type topicRef struct {
+	byID bool
+	name string
+	id   [16]byte
+}
+
+// missingTopic is the last topic that a request named and that did not exist.
+type missingTopic struct {
+	ref topicRef
+	err error // nil if there was none
+}
+
+// find looks a topic up. Fetches do so for each partition, and each miss reads Redis, so a request remembers its last
+// miss.
+func (l *topicLookup) find(c *call, ref topicRef) (t *metadata.Topic, err error) {
+	if c.missing.err != nil && c.missing.ref == ref {
+		return nil, c.missing.err
+	}
+
+	if ref.byID {
+		t, err = l.topics.TopicByID(c.ctx, ref.id)
+	} else {
+		t, err = l.topics.Topic(c.ctx, ref.name)
+	}
+	if isUnknown(err) {
+		c.missing = missingTopic{ref, err}
+	}
+	return t, err
 }
 
 // viewByName and viewByID look up and authorize a topic, and return it with its effective settings.

@@ -404,6 +404,13 @@ func (p *parts) checkDefaults() error {
 		return fmt.Errorf("%s cannot be set yet: %w", config.ColumnPrefixSetting, err)
 	}
 
+	for _, pattern := range p.cfg.Topics {
+		isAuto := pattern.Configs[topicconfig.ValueFormatName] == topicconfig.AutoFormat
+		if err := p.store.Require(topicconfig.AutoTables); err != nil && isAuto {
+			return fmt.Errorf("remote-value-format=auto cannot be set yet for the topics %s: %w", pattern.Name, err)
+		}
+	}
+
 	for name, layout := range p.cfg.DefaultLayouts {
 		if err := p.store.Require(topicconfig.Layouts); err != nil {
 			return fmt.Errorf("%s=%s cannot be set yet: %w", name, layout, err)

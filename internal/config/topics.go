@@ -6,6 +6,7 @@ import (
 	"math"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -78,11 +79,11 @@ var topicFields = []topicField{
 			p.put("remote.storage.enable", strconv.FormatBool(b))
 			return err
 		}},
-	{name: "remote-value-format", doc: "Default `remote.storage.iceberg.value.format`: raw, json or schema.",
+	{name: "remote-value-format", doc: "Default `remote.storage.iceberg.value.format`: raw, auto, json or schema.",
 		set: func(p *TopicPattern, text string) error {
 			text = strings.ToLower(text)
-			if text != "raw" && text != "json" && text != "schema" {
-				return errors.New("must be raw, json or schema")
+			if !slices.Contains([]string{"raw", "auto", "json", "schema"}, text) {
+				return errors.New("must be raw, auto, json or schema")
 			}
 			p.put("remote.storage.iceberg.value.format", text)
 			return nil

@@ -24,7 +24,7 @@ func TestUpgradeToFormat3WaitsForOldBrokersAndWorkers(t *testing.T) {
 			return strings.Contains(out, want) && !strings.Contains(out, unwanted)
 		})
 	}
-	await(b.Addr+" does not support storage format 7", "Upgraded", "--dry-run")
+	await(b.Addr+" does not support storage format 8", "Upgraded", "--dry-run")
 	b.Upgrade()
 	await("worker worker/", "broker", "--dry-run")
 	worker.Upgrade()
@@ -35,7 +35,7 @@ func TestUpgradeToFormat3WaitsForOldBrokersAndWorkers(t *testing.T) {
 
 	out, err := run(t, old, "worker", "--korvet.http.host=127.0.0.1", "--korvet.http.port=0",
 		"--korvet.redis.uri="+b.Redis.URI())
-	if err == nil || !strings.Contains(out, "format 7 is newer than 2") {
+	if err == nil || !strings.Contains(out, "format 8 is newer than 2") {
 		t.Errorf("the old release after the upgrade: error %v, output %s", err, out)
 	}
 	job.Produce(t, 1e5)

@@ -16,7 +16,7 @@ func TestFormat4MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 
 	upgradeMembers(t, cluster, l, func() {
 		out, err := run(t, harness.Binary(t), upgrade...)
-		if err == nil || !strings.Contains(out, "does not support storage format 7") {
+		if err == nil || !strings.Contains(out, "does not support storage format 8") {
 			t.Fatalf("korvet upgrade with old members: error %v, output %s", err, out)
 		}
 	})

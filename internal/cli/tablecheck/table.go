@@ -92,7 +92,7 @@ func (t *Table) use(set *typedcolumns.Set) {
 func (t *Table) refresh() {
 	t.set = t.set.Promoted()
 	t.shredder = t.set.Shredder()
-	t.columns = typedcolumns.Without(typedcolumns.Retired, t.set.Columns())
+	t.columns = typedcolumns.Written(t.set.Columns())
 	t.filled = make([]bool, len(t.columns))
 }
 

@@ -14,11 +14,14 @@ const maxDeclaredColumns = 256
 var (
 	// format2Types are the types that every storage format has.
 	format2Types = []string{"boolean", "long", "double", "string", "json", "timestamp", "timestamp_s"}
-	columnTypes  = append(slices.Clone(format2Types), "timestamp_us", "date")
+	columnTypes  = append(slices.Clone(format2Types), "timestamp_us", localTimestamp, "date")
 
 	decimalType = regexp.MustCompile(`^(decimal(?:_bytes)?) *\( *(\d{1,2}) *, *(\d{1,2}) *\)$`)
 	openDecimal = regexp.MustCompile(`(?i): *decimal(_bytes)? *\( *\d+ *$`)
 )
+
+// localTimestamp declares a time without a zone.
+const localTimestamp = "timestamp_ntz"
 
 // maxPrecision is the most digits of an Iceberg decimal.
 const maxPrecision = 38
@@ -34,6 +37,7 @@ type ColumnFormat struct {
 	Debezium    bool // values are change events, and their rows add the columns
 	Flattened   bool // values are the rows of change events in any encoding, and add columns
 	Paths       bool // a declared name with dots is also a path into nested objects
+	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
 }
 
 // ColumnFormat returns what the topic's settings and the storage format allow now.
@@ -41,6 +45,7 @@ func (e *Effective) ColumnFormat() ColumnFormat {
 	f := e.columnFormat
 	f.Flattened = f.Flattened && e.Allows(FlattenedEvents)
 	f.RawValues = f.RawValues && !f.Flattened
+	f.Auto = f.Auto && e.Allows(AutoTables)
 	if !e.Allows(SchemaColumns) { // a server default may ask for more
 		return ColumnFormat{RawValues: f.RawValues || f.ValueSchema || f.Debezium}
 	}
@@ -76,6 +81,8 @@ func (e *Effective) Flattening(used Flattening) Flattening {
 func (s *Schema) resolveColumns(e *Effective, topic string, own map[string]string) {
 	format, f := s.value(topic, own, valueFormat), &e.columnFormat
 	f.ValueSchema, f.KeySchema = format == "schema", s.value(topic, own, keyFormat) == "schema"
+	f.Auto = format == AutoFormat
+	e.autoChosen = own[valueFormat] == AutoFormat
 	f.Debezium = s.value(topic, own, valueUnwrap) == "debezium"
 	f.Flattened = s.value(topic, own, valueUnwrap) == FlattenedUnwrap
 	e.deleteMarkers = s.value(topic, own, deleteMarkers)

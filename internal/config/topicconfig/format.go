@@ -31,6 +31,9 @@ var (
 	ColumnPrefixes = Feature{"column prefixes", 7}
 	DroppedValues  = Feature{"tables without raw values", 7}
 	StreamsGroups  = Feature{"streams groups", 7}
+
+	AutoTables      = Feature{"auto tables", 8}
+	LocalTimestamps = Feature{"columns declared as " + localTimestamp, 8}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

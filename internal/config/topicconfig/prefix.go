@@ -1,6 +1,9 @@
 package topicconfig
 
-import "regexp"
+import (
+	"cmp"
+	"regexp"
+)
 
 // ColumnPrefixName is the setting that puts a prefix before the names of a table's fixed columns.
 const ColumnPrefixName = "remote.storage.iceberg.column.prefix"
@@ -27,11 +30,16 @@ func (e *Effective) ColumnPrefix() (prefix string, chosen bool) {
 }
 
 // defaultColumnPrefix stores the server's prefix for a topic that becomes tiered. A change of that default thus renames
-// no column of an existing table, and brokers with different settings agree on the names.
+// no column of an existing table, and brokers with different settings agree on the names. An auto table always gets a prefix.
 func (s *Schema) defaultColumnPrefix(topic string, own, old map[string]string) {
 	_, named := own[ColumnPrefixName]
 	becomesTiered := s.flag(topic, own, remoteStorageEnable) && !s.flag(topic, old, remoteStorageEnable)
-	if prefix := s.defaults[ColumnPrefixName]; prefix != "" && becomesTiered && !named {
+	becomesAuto := own[valueFormat] == AutoFormat || (becomesTiered && s.value(topic, own, valueFormat) == AutoFormat)
+	switch prefix := s.defaults[ColumnPrefixName]; {
+	case named:
+	case becomesAuto:
+		own[ColumnPrefixName] = cmp.Or(prefix, AutoPrefix)
+	case becomesTiered && prefix != "":
 		own[ColumnPrefixName] = prefix
 	}
 }

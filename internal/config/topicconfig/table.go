@@ -159,8 +159,8 @@ func table() []Setting {
 		{Name: remoteColumns, Type: List, Default: "", Product: true, Effect: Active, check: checkColumns,
 			Doc: "Declares column types for fields and nested paths, as in `price:decimal(10,2),user.id:long`, and " +
 				"turns typed columns on. The [types](column-types.md#declared-types) are `boolean`, `long`, `double`, " +
-				"`string`, `json`, `date`, `decimal(P,S)`, `decimal_bytes(P,S)`, `timestamp`, `timestamp_s` and " +
-				"`timestamp_us`. A declared column is never widened: a value that does not convert is null. Changing " +
+				"`string`, `json`, `date`, `decimal(P,S)`, `decimal_bytes(P,S)`, `timestamp`, `timestamp_s`, " +
+				"`timestamp_us` and `timestamp_ntz`. A declared column is never widened: a value that does not convert is null. Changing " +
 				"a type backfills the table."},
 		{Name: HistoryValues, Type: String, Default: KeepValues, Product: true, Effect: Active,
 			Choices: []string{KeepValues, DropValues},
@@ -182,9 +182,11 @@ func table() []Setting {
 			Doc: "With `debezium-flat`, the fields or headers that [mark a deletion](../guides/schemas.md#flattened-events). " +
 				"The first one that a record has decides: `d` and `true` delete its key's row."},
 		{Name: valueFormat, Type: String, Default: "raw", Product: true, Effect: Active, check: valueFormats,
-			Choices: []string{"raw", "json", "schema"},
-			Doc: "`raw` stores values only in the column `value`. `json` also stores the fields of JSON objects in " +
-				"[typed columns](../guides/querying.md#typed-columns). `schema` does so for " +
+			Choices: []string{"raw", "json", "schema", AutoFormat},
+			Doc: "`raw` stores values only in the column `value`. `auto` also gives their fields " +
+				"[typed columns](../guides/querying.md#typed-columns), from JSON or a schema, and " +
+				"[converts](../guides/querying.md#converting-a-table) an existing table for good. `json` reads only JSON, with " +
+				"dates and nested values as text, and `schema` only " +
 				"[Avro, Protobuf and JSON Schema](../guides/schemas.md#columns-from-schemas). Rows that were copied earlier are " +
 				"backfilled. Columns that exist are filled under every format."},
 		{Name: valueUnwrap, Type: String, Default: "none", Product: true, Effect: Active,

@@ -52,12 +52,12 @@ func SettingWarning(name, text string) string {
 // TableSettings returns the topic settings that give a topic a table of one kind.
 func TableSettings(kind string) (map[string]string, error) {
 	switch kind {
-	case "json", "schema", "raw":
+	case AutoFormat, "json", "schema", "raw":
 		return map[string]string{remoteStorageEnable: "true", valueFormat: kind, valueUnwrap: "none"}, nil
 	case "debezium", FlattenedUnwrap: // change events are recognized in any encoding
 		return map[string]string{remoteStorageEnable: "true", valueUnwrap: kind}, nil
 	}
-	return nil, fmt.Errorf("the kind of table must be json, schema, debezium, debezium-flat or raw, not %q", kind)
+	return nil, fmt.Errorf("the kind of table must be auto, json, schema, debezium, debezium-flat or raw, not %q", kind)
 }
 
 // IsTableSetting reports whether a topic setting applies only to the topic's table.

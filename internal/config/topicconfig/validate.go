@@ -106,6 +106,9 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 	if err := checkOmitted(own, old); err != nil {
 		return err
 	}
+	if err := s.checkAutoFormat(topic, own); err != nil {
+		return err
+	}
 	if err := s.checkPrefixFormat(topic, own); err != nil {
 		return err
 	}

@@ -73,7 +73,7 @@ func TestValuesAreParsedAsKafkaDoes(t *testing.T) {
 				"[partitionId]:[brokerId],[partitionId]:[brokerId],..."},
 		{"local.retention.ms", "-3", "", "Value must be at least -2"},
 		{"remote.storage.iceberg.value.format", "json", "json", ""},
-		{"remote.storage.iceberg.value.format", "JSON", "", "String must be one of: raw, json, schema"},
+		{"remote.storage.iceberg.value.format", "JSON", "", "String must be one of: raw, json, schema, auto"},
 		{"remote.storage.iceberg.value.format", "avro", "", "use schema, which reads avro with the schema registry"},
 		{"storage.compression.type", "brotli", "", "String must be one of: none, gzip, snappy, lz4, zstd"},
 		{"log.append.timestamp.header", "true", "true", ""},

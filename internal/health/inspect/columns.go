@@ -14,7 +14,7 @@ type Column struct {
 	FullType string `json:"full_type,omitempty"` // of a nested typed column, with its fields
 	Field    string `json:"field,omitempty"`     // the field that fills a typed column
 	Source   string `json:"source,omitempty"`    // of a typed column: value, key, or a change event's row or operation
-	Role     string `json:"role,omitempty"`      // of a typed column: primary, variant, pending, retired or expected
+	Role     string `json:"role,omitempty"`      // of a typed column: primary, variant, pending, retired, empty or expected
 	Declared bool   `json:"declared,omitempty"`
 	// FromSchema is set if the column is filled from records that are decoded with a schema.
 	FromSchema bool `json:"from_schema,omitempty"`

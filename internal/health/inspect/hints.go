@@ -116,7 +116,7 @@ func (t *Table) renamedHint(c typedcolumns.Column) Hint {
 // timeType returns the type to declare for a text column whose bounds are times in a sample of files, or "".
 func (t *Table) timeType(c typedcolumns.Column) string {
 	declarable := c.Field != "" && !strings.Contains(c.Field, ",") && !c.FromSchema()
-	if c.Kind != datafile.String || c.Declared() || !declarable {
+	if c.Kind != datafile.String || c.Declared() || c.Auto() || !declarable {
 		return ""
 	}
 	typeName := ""

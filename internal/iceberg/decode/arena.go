@@ -55,8 +55,8 @@ func (a *Arena) allocate(n int) []datafile.Cell {
 	return a.chunk[from : from+n : from+n]
 }
 
-// extend appends n null cells to a cell's items, and returns them.
-func (a *Arena) extend(c *datafile.Cell, n int) ([]datafile.Cell, bool) {
+// Extend appends n null cells to a cell's items, and returns them.
+func (a *Arena) Extend(c *datafile.Cell, n int) ([]datafile.Cell, bool) {
 	if !a.Spend(n) {
 		return nil, false
 	}

@@ -252,7 +252,7 @@ func (r *avroReader) blocks(n *avroNode, c *datafile.Cell, depth int) {
 	c.Valid = true
 	for block := r.Block(); block.Items > 0; block = r.Block() {
 		for range block.Items {
-			entry, ok := r.arena.extend(c, len(n.typ.Fields))
+			entry, ok := r.arena.Extend(c, len(n.typ.Fields))
 			if !ok {
 				r.Fail(errAvroLimit)
 			}
@@ -267,6 +267,6 @@ func (r *avroReader) blocks(n *avroNode, c *datafile.Cell, depth int) {
 	}
 
 	if n.kind == schema.AvroMap {
-		uniqueKeys(c)
+		UniqueKeys(c)
 	}
 }

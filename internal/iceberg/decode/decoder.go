@@ -196,9 +196,9 @@ func numbered(ctx context.Context, schemas schema.Source, id schema.ID) (schema.
 	return id, err
 }
 
-// uniqueKeys removes the entries of a Map whose keys are null or occur again later, because query engines fail on
+// UniqueKeys removes the entries of a Map whose keys are null or occur again later, because query engines fail on
 // either. For example, a=1, b=2, a=3 becomes b=2, a=3.
-func uniqueKeys(c *datafile.Cell) {
+func UniqueKeys(c *datafile.Cell) {
 	// Up to this many entries, the keys are compared with each other, which needs no allocation.
 	const few = 16
 	type key struct {

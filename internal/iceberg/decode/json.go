@@ -78,14 +78,14 @@ func (a *Arena) readNested(t *Type, raw []byte, c *datafile.Cell, depth int) (ok
 		})
 	case datafile.List:
 		return jsonscan.Elements(raw, func(raw []byte) {
-			if entry, ok := a.extend(c, 1); ok {
+			if entry, ok := a.Extend(c, 1); ok {
 				a.readJSON(t.Fields[0].Type, raw, &entry[0], depth)
 			}
 		})
 	}
 
 	ok = a.readMap(t, raw, c, depth)
-	uniqueKeys(c)
+	UniqueKeys(c)
 	return ok
 }
 
@@ -94,14 +94,14 @@ func (a *Arena) readNested(t *Type, raw []byte, c *datafile.Cell, depth int) (ok
 func (a *Arena) readMap(t *Type, raw []byte, c *datafile.Cell, depth int) bool {
 	if raw[0] == '{' {
 		return jsonscan.Members(raw, func(name, raw []byte) {
-			if entry, ok := a.extend(c, 2); ok {
+			if entry, ok := a.Extend(c, 2); ok {
 				entry[0] = readText(t.Fields[0].Type, name)
 				a.readJSON(t.Fields[1].Type, raw, &entry[1], depth)
 			}
 		})
 	}
 	return jsonscan.Elements(raw, func(pair []byte) {
-		entry, _ := a.extend(c, 2)
+		entry, _ := a.Extend(c, 2)
 		i := 0
 		jsonscan.Elements(pair, func(raw []byte) {
 			if i < len(entry) {

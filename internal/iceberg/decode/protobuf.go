@@ -89,7 +89,7 @@ func (d *Decoder) field(
 	}
 
 	if f.repeated {
-		entry, ok := d.extend(c, 1)
+		entry, ok := d.Extend(c, 1)
 		if !ok {
 			return nil, false
 		}
@@ -119,7 +119,7 @@ func (d *Decoder) packed(f *protoField, data []byte, c *datafile.Cell) (rest []b
 	}
 
 	for len(body) > 0 {
-		entry, ok := d.extend(c, 1)
+		entry, ok := d.Extend(c, 1)
 		if ok {
 			body, ok = f.primitive(body, &entry[0])
 		}

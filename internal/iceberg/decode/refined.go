@@ -74,5 +74,5 @@ func (a *Arena) flattenEntries(list, to *datafile.Cell) {
 	for i := range entries {
 		copy(to.Items[2*i:], entries[i].Items)
 	}
-	uniqueKeys(to)
+	UniqueKeys(to)
 }

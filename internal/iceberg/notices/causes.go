@@ -51,6 +51,16 @@ var causes = [typedcolumns.Causes]struct {
 		message: `empty text and spellings such as "N/A" are null in COLUMN`,
 		fix:     "if these are real values, declare the field a string in " + declaredColumns,
 	},
+	typedcolumns.Odd: {
+		reason: "odd", ofRecord: "the value is of another kind than nearly all of its field, so it is null", warns: true,
+		message: "a few values of another kind, such as text among numbers, are null in COLUMN",
+		fix:     "correct the producer, read them from the raw value, or declare the field's type in " + declaredColumns,
+	},
+	typedcolumns.NumberAsText:    {reason: textReason, ofRecord: "the number is stored as text"},
+	typedcolumns.LocalTimeAsText: {reason: textReason, ofRecord: "the date or time is stored as text"},
+	typedcolumns.ZonedTimeAsText: {reason: textReason, ofRecord: "the time is stored as text"},
+	typedcolumns.ObjectAsText:    {reason: textReason, ofRecord: "the object is stored as JSON text"},
+	typedcolumns.ArrayAsText:     {reason: textReason, ofRecord: "the array is stored as JSON text"},
 }
 
 // Explain returns the name of a cause, and what it means for one record.

@@ -46,7 +46,7 @@ type Table struct {
 
 // Notices lists the table's notices.
 func (t *Table) Notices() []Notice {
-	list := t.textNotices()
+	list := append(t.textNotices(), t.mixedNotices()...)
 	if t.Mirror && t.Misfits.KeyForms[1] != 0 {
 		list = append(list, Notice{
 			Reason: "key_changed", Warning: true,
@@ -78,23 +78,29 @@ func (t *Table) notice(m typedcolumns.Misfit, column string) Notice {
 
 	c := causes[m.Cause]
 	return Notice{
-		Reason: c.reason, Column: column, Values: t.Misfits.Counts[m],
+		Reason: c.reason, Column: topLevel(column), Values: t.Misfits.Counts[m],
 		Warning: c.warns || (t.Mirror && m.Cause == typedcolumns.Unconverted),
 		Message: strings.Replace(c.message, "COLUMN", place, 1),
 		Fix:     fmt.Sprintf("%s; 'korvet tables misfits %s --reason %s' lists the records", c.fix, t.Topic, c.reason),
 	}
 }
 
-// ColumnName returns the name that queries use for the field of the column with an id, or "" for the id 0. exists is false
-// if the column has been replaced.
+// ColumnName returns the name that queries use for the field of the column with an id, or "" for the id 0. For a nested
+// field, that is a path such as address.zip. exists is false if the column has been replaced.
 func ColumnName(columns []typedcolumns.Column, id int) (name string, exists bool) {
-	i := slices.IndexFunc(columns, func(c typedcolumns.Column) bool { return c.ID == id && c.Role != typedcolumns.Retired })
-	if i < 0 {
-		return "", id == 0
+	for i := range columns {
+		c := &columns[i]
+		if path, found := c.PathTo(id); found && c.Role != typedcolumns.Retired {
+			return cmp.Or(find(columns, c.Source, c.Field, typedcolumns.Primary), c).Name + path, true
+		}
 	}
+	return "", id == 0
+}
 
-	c := &columns[i]
-	return cmp.Or(find(columns, c.Source, c.Field, typedcolumns.Primary), c).Name, true
+// topLevel returns the column with which a result of ColumnName begins. No column's name has a dot.
+func topLevel(name string) string {
+	column, _, _ := strings.Cut(name, ".")
+	return column
 }
 
 // find returns a field's column with a role, or nil.

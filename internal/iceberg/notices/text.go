@@ -16,6 +16,10 @@ const declaredColumns = "remote.storage.iceberg.columns"
 func (t *Table) textNotices() (list []Notice) {
 	for i := range t.Columns {
 		c := &t.Columns[i]
+		if c.Auto() && c.Retyped == nil {
+			continue
+		}
+
 		former := t.formerType(c)
 		if former.From == "" || c != t.target(c.Source, c.Field) {
 			continue

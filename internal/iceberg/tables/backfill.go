@@ -1,6 +1,8 @@
 package tables
 
 import (
+	"slices"
+
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
@@ -20,7 +22,7 @@ func (s *State) UntypedUntil() manifest.Untyped {
 	p := s.Metadata().Properties()
 	return manifest.Untyped{
 		All: p.GetInt64(untypedUntilProperty, 0), Engines: p.GetInt64(UntypedEnginesProperty, 0),
-		Generation: s.Decoding.Generation, StableSince: s.Decoding.StableSince,
+		Generation: s.Decoding.Generation, StableSince: s.Decoding.StableSince, Auto: s.Auto(),
 	}
 }
 
@@ -45,6 +47,20 @@ func LacksValues(files *manifest.Files, s *State, format typedcolumns.Format) (l
 		}
 	}
 	return lacks || len(incomplete) > 0, incomplete
+}
+
+// Census returns the counts for typedcolumns.Set.Review. It returns false while files await a backfill for the set's
+// columns, since the counts would lack their rows.
+func Census(files *manifest.Files, s *State, set *typedcolumns.Set) (counts typedcolumns.Misfits, complete bool) {
+	columns := set.Columns()
+	untyped := s.UntypedUntil()
+	if slices.ContainsFunc(columns, typedcolumns.Column.IsPending) {
+		return counts, false
+	}
+	if files.Any(func(f *manifest.File) bool { return f.NeedsBackfill(columns, untyped) }) {
+		return counts, false
+	}
+	return files.Misfits(), true
 }
 
 // IsSmall reports whether a table's columns are widened in one commit, and not by a backfill in the background.

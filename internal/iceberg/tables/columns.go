@@ -92,13 +92,17 @@ func (s *State) WithSchema(schema *iceberg.Schema, more ...table.Update) (table.
 	properties := iceberg.Properties{}
 	columns := typedcolumns.NewSet(schema, 0, typedcolumns.Limits{}).Columns()
 	older := TypedColumns(s.Metadata())
-	outdatesFiles := typedcolumns.HasNewInput(older, columns) || typedcolumns.DropsGuesses(older, columns)
+	becomesAuto := typedcolumns.IsAuto(schema) && !s.Auto()
+	outdatesFiles := becomesAuto || typedcolumns.HasNewInput(older, columns) || typedcolumns.DropsGuesses(older, columns)
 
 	if last := s.Metadata().LastSequenceNumber(); last > 0 && outdatesFiles {
 		properties[untypedUntilProperty] = strconv.FormatInt(last, 10)
 	}
 	if slices.ContainsFunc(columns, typedcolumns.Column.NeedsFormat3) {
 		properties[columnsMark] = "korvet 0.2.0 and earlier cannot fill this table's columns"
+	}
+	if becomesAuto {
+		properties[autoMark] = "korvet 0.7.0 and earlier cannot fill this table's columns"
 	}
 	if len(properties) > 0 {
 		updates = append(updates, table.NewSetPropertiesUpdate(properties))
@@ -111,12 +115,12 @@ func (s *State) WithSchema(schema *iceberg.Schema, more ...table.Update) (table.
 	return m, updates, nil
 }
 
-// TypedColumns returns a table's typed columns, except the retired ones.
+// TypedColumns returns a table's typed columns, as far as new files have them.
 func TypedColumns(m table.Metadata) []typedcolumns.Column {
 	set := typedcolumns.NewSet(m.CurrentSchema(), m.LastColumnID(), typedcolumns.Limits{})
 	set.SetDecoding(decodingOf(m))
 	set.SetRetypings(retypingsOf(m))
-	return typedcolumns.Without(typedcolumns.Retired, set.Columns())
+	return typedcolumns.Written(set.Columns())
 }
 
 // SettledColumns returns the typed columns without the pending ones. Only a backfill may write those, because a file
@@ -124,6 +128,9 @@ func TypedColumns(m table.Metadata) []typedcolumns.Column {
 func (s *State) SettledColumns() []typedcolumns.Column {
 	return typedcolumns.Without(typedcolumns.Pending, TypedColumns(s.Metadata()))
 }
+
+// Auto reports whether the table is an auto table.
+func (s *State) Auto() bool { return typedcolumns.IsAuto(s.Schema()) }
 
 // Names returns the names of the fixed columns.
 func (s *State) Names() datafile.Names { return typedcolumns.FixedNames(s.Schema()) }

@@ -6,6 +6,9 @@ package tables
 // columnsMark marks the tables with columns that 0.2.0 does not know, and would leave out of its files.
 const columnsMark = EpochsProperty + "needs-format-3"
 
+// autoMark marks the auto tables, whose columns earlier versions would fill by other rules.
+const autoMark = EpochsProperty + "needs-format-8-auto"
+
 // A table's history is its rows below the log start. Queries see them, and consumers do not. See
 // docs/adr/deleted-records.md.
 

@@ -148,7 +148,8 @@ func (s *State) parseProperty(name, text string) (err error) {
 		return err
 	}
 
-	isMark := slices.Contains([]string{columnsMark, HistoryMark, RunsMark, DecodingMark, PrefixMark, ValuesMark}, name)
+	marks := []string{columnsMark, HistoryMark, RunsMark, DecodingMark, PrefixMark, ValuesMark, autoMark}
+	isMark := slices.Contains(marks, name)
 	if of, ok := strings.CutPrefix(name, EpochsProperty); ok && !isMark {
 		p, err := strconv.ParseInt(of, 10, 32)
 		if err != nil {

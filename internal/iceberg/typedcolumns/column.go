@@ -29,6 +29,7 @@ type Column struct {
 
 	decoding   *Decoding      // of its table; nil for the zero value
 	fixed      datafile.Names // of its table
+	inAuto     bool           // its table is an auto table
 	rank       int            // orders the columns that one commit adds
 	firstNewID int            // the lowest of its field ids that the table does not have yet, or 0
 }
@@ -78,11 +79,13 @@ const (
 	Pending
 	// Retired is no longer written. It stays in the schema while data files contain it.
 	Retired
+	// Empty stands for a field of an auto table that has only been null. No data file contains it.
+	Empty
 )
 
 // String is the role as users see it.
 func (r Role) String() string {
-	return [...]string{Primary: "primary", Variant: "variant", Pending: "pending", Retired: "retired"}[r]
+	return [...]string{Primary: "primary", Variant: "variant", Pending: "pending", Retired: "retired", Empty: "empty"}[r]
 }
 
 // origin says how a column got its type.
@@ -152,6 +155,7 @@ func (c *Column) key() field { return field{c.Source, c.Field} }
 func (c *Column) setKind(k kind) {
 	c.kind, c.Kind = k, kindOf[k].stored
 	c.Unbounded = k == kindJSON
+	c.Undecided = false
 	c.Precision, c.Scale = 0, 0
 	c.Fields = nil
 }
@@ -178,6 +182,11 @@ func (c *Column) typeName() string {
 // Without returns the columns that do not have a role.
 func Without(role Role, columns []Column) []Column {
 	return slices.DeleteFunc(slices.Clone(columns), func(c Column) bool { return c.Role == role })
+}
+
+// Written returns the columns that new data files have.
+func Written(columns []Column) []Column {
+	return slices.DeleteFunc(slices.Clone(columns), func(c Column) bool { return c.Role == Retired || c.Role == Empty })
 }
 
 // DataColumns returns columns as data files store them.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
@@ -30,6 +31,7 @@ type Set struct {
 	schema int
 	topic  string
 	fixed  datafile.Names
+	auto   bool
 
 	decoding *Decoding // nil for the zero value
 
@@ -37,7 +39,8 @@ type Set struct {
 	version int
 	nextID  int
 	list    []Column               // by id
-	fields  map[field][]int        // positions in list
+	fields  map[field][]int        // positions in list, except those of Empty columns
+	known   map[field]bool         // the fields that have had any column, with their names in lower case
 	names   map[string]bool        // in lower case, because engines ignore case
 	ranks   map[field]int          // the order in which the fields were met; see rank
 	learned map[learnedWriter]bool // the writers whose types the columns hold already
@@ -47,13 +50,13 @@ type Set struct {
 func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
 	s := &Set{
 		limits: limits, schema: schema.ID, nextID: lastID + 1, fields: map[field][]int{}, names: map[string]bool{},
-		fixed: FixedNames(schema), ranks: map[field]int{},
+		fixed: FixedNames(schema), ranks: map[field]int{}, known: map[field]bool{}, auto: IsAuto(schema),
 	}
 
 	byID := slices.SortedFunc(slices.Values(schema.Fields()), func(a, b iceberg.NestedField) int { return a.ID - b.ID })
 	for _, f := range slices.DeleteFunc(byID, isExpected) {
 		s.names[strings.ToLower(f.Name)] = true
-		c, ok := parseColumn(f)
+		c, ok := parseColumn(f, s.auto)
 		if !ok {
 			continue
 		}
@@ -79,7 +82,13 @@ func (s *Set) insert(c Column) {
 	c.Schema = s.schema
 	c.decoding = s.decoding
 	c.fixed = s.fixed
-	s.fields[c.key()] = append(s.fields[c.key()], len(s.list))
+	c.inAuto = s.auto
+	if c.Role != Empty {
+		s.fields[c.key()] = append(s.fields[c.key()], len(s.list))
+	}
+	for _, name := range namesOf(&c.Column, c.Field) {
+		s.known[field{c.Source, autotype.Fold(name)}] = true
+	}
 	s.list = append(s.list, c)
 }
 

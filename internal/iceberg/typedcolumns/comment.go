@@ -2,9 +2,12 @@ package typedcolumns
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/apache/iceberg-go"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
 // A column's comment stores all that korvet must know to fill it: its role, origin, kind and source, the field's name
@@ -20,10 +23,13 @@ const (
 	fieldComment = "'s field "
 	pathNote     = ", as a path"
 	aliasesNote  = ", known as "
+	// undecidedNote lists the undecided parts of a column, each as the names that lead there, as in ".tags.element". The
+	// column itself is "".
+	undecidedNote = ", type not yet known of "
 )
 
 var (
-	roleComments   = []string{Pending: "backfill in progress: ", Retired: "no longer filled: "}
+	roleComments   = []string{Pending: "backfill in progress: ", Retired: "no longer filled: ", Empty: "no values yet: "}
 	originComments = []string{widened: "widened: ", declared: "declared: "}
 	sourceComments = []string{
 		Value: "of the value", Row: "of the changed row", Operation: "of the change's operation", Key: "of the key",
@@ -41,6 +47,9 @@ func (c Column) Comment() string {
 	if c.path {
 		text += pathNote
 	}
+	if paths := undecidedPaths(&c.Column); paths != nil {
+		text += undecidedNote + encode(paths)
+	}
 	if c.Aliases != nil {
 		text += aliasesNote + encode(c.Aliases)
 	}
@@ -53,7 +62,7 @@ func encode(names any) string {
 }
 
 // parseColumn recognizes a typed column by its comment. Variants look like primary columns; NewSet separates them.
-func parseColumn(f iceberg.NestedField) (Column, bool) {
+func parseColumn(f iceberg.NestedField, inAuto bool) (Column, bool) {
 	role, rest := cutAny(f.Doc, roleComments)
 	typedBy, rest := cutAny(rest, originComments)
 	typ, ok := storedType(f.ID, f.Name, f.Type, 0)
@@ -68,7 +77,7 @@ func parseColumn(f iceberg.NestedField) (Column, bool) {
 		if !ok || !c.parseSource(text) {
 			continue
 		}
-		typed := k == kindTyped && c.fixedType()
+		typed := k == kindTyped && (c.fixedType() || inAuto)
 		if kindOf[k].stored == typ.Kind || typed {
 			return c, true
 		}
@@ -86,20 +95,45 @@ func (c *Column) parseSource(text string) bool {
 	}
 
 	if quoted, ok := strings.CutPrefix(rest, fieldComment); ok {
-		d := json.NewDecoder(strings.NewReader(quoted))
-		if d.Decode(&c.Field) != nil {
+		rest, ok = cutJSON(quoted, &c.Field)
+		if !ok {
 			return false
 		}
-		rest = quoted[d.InputOffset():]
 	}
 
 	in, rest := cutAny(rest, inputNotes)
 	c.input = input(in)
 	rest, c.path = strings.CutPrefix(rest, pathNote)
+	if list, ok := strings.CutPrefix(rest, undecidedNote); ok {
+		var paths []string
+		rest, ok = cutJSON(list, &paths)
+		if !ok {
+			return false
+		}
+		visitFields(&c.Column, "", func(f *datafile.Column, path string) {
+			f.Undecided = f.Kind == datafile.String && slices.Contains(paths, path)
+		})
+	}
 	if list, ok := strings.CutPrefix(rest, aliasesNote); ok {
 		return json.Unmarshal([]byte(list), &c.Aliases) == nil && len(c.Aliases) > 0
 	}
 	return rest == "" && (c.Field != "" || c.input != plainJSON)
+}
+
+// cutJSON decodes the JSON value with which a text begins, and returns the rest.
+func cutJSON(text string, value any) (rest string, ok bool) {
+	d := json.NewDecoder(strings.NewReader(text))
+	err := d.Decode(value)
+	return text[d.InputOffset():], err == nil
+}
+
+func undecidedPaths(c *datafile.Column) (paths []string) {
+	visitFields(c, "", func(f *datafile.Column, path string) {
+		if f.Undecided {
+			paths = append(paths, path)
+		}
+	})
+	return paths
 }
 
 // cutAny removes one of the prefixes from text and returns its index, or 0.

@@ -14,6 +14,9 @@ func (s *Set) Declare(types map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	source := s.format.valueSource()
+	if s.auto {
+		types = s.withFieldNames(types, source)
+	}
 	for _, name := range slices.Sorted(maps.Keys(types)) {
 		if c, ok := declaredColumn(types[name]); ok {
 			c.Field, c.Source = name, source
@@ -35,6 +38,8 @@ func (s *Set) Declare(types map[string]string) {
 		}
 		switch target := s.target(c.key()); {
 		case target.path: // It stays declared, because only a declaration fills a path.
+		case target.origin == declared && s.auto:
+			s.inferAgain(*target)
 		case target.origin == declared && target.input != plainJSON: // The next schema widens it if necessary.
 			target.origin = widened
 			s.version++
@@ -102,6 +107,7 @@ func (s *Set) replace(c Column) {
 	if earlier := s.find(c.key(), Pending); earlier != nil {
 		earlier.Role = Retired
 	}
+	s.dropEmpty(c.key())
 	c.Name, c.Role = s.freeName(c.key().columnName()+"_pending_"+c.typeName()), Pending
 	s.add(c)
 }
@@ -134,7 +140,7 @@ func (s *Set) promoted(ready func(pending *Column) bool) *Set {
 
 		switch old := p.find(c.key(), Primary); {
 		case old == nil:
-			c.Name = p.plainName(c.key())
+			c.Name = p.freeName(p.wantedName(c.key()))
 		// The field's values are spread over the old column and its variants. The old column becomes one more variant,
 		// so that the variants together still have every value.
 		case old.origin == inferred && p.find(c.key(), Variant) != nil:
@@ -161,7 +167,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 	p := &Set{
 		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version, topic: s.topic,
 		fields: map[field][]int{}, names: maps.Clone(s.names), decoding: s.decoding, fixed: s.fixed,
-		ranks: maps.Clone(s.ranks),
+		ranks: maps.Clone(s.ranks), known: map[field]bool{}, auto: s.auto,
 	}
 	for _, c := range s.list {
 		if keep(c) {
@@ -203,20 +209,21 @@ func Evolve(schema *iceberg.Schema, columns []Column) *iceberg.Schema {
 		return untouched && typed[f.ID]
 	})
 	actual, expected := splitExpected(fields)
-	return iceberg.NewSchemaWithIdentifiers(schema.ID, schema.IdentifierFieldIDs, append(actual, expected...)...)
+	return withFields(schema, append(actual, expected...))
 }
 
 // OnlyAdds reports whether files that were written with the columns before still have all values under the columns
 // after. It assumes that before had learned from all records of those files. A column that was inferred since is then
 // for a field that those records lack. A declared or pending column may have values in them, so it gives false.
 func OnlyAdds(before, after []Column) bool {
+	before, after = Without(Empty, before), Without(Empty, after)
 	if len(after) < len(before) {
 		return false
 	}
 
 	same := func(a, b Column) bool {
-		sameDecoding := a.decoding.orZero().Generation == b.decoding.orZero().Generation
-		return sameDecoding && a.ID == b.ID && a.Name == b.Name && a.Comment() == b.Comment() && a.Type().Equals(b.Type())
+		sameRules := a.decoding.orZero().Generation == b.decoding.orZero().Generation && a.inAuto == b.inAuto
+		return sameRules && a.ID == b.ID && a.Name == b.Name && a.Comment() == b.Comment() && a.Type().Equals(b.Type())
 	}
 	holdsOlderValues := func(c Column) bool { return c.Role != Primary || c.Declared() }
 	kept, added := after[:len(before)], after[len(before):]

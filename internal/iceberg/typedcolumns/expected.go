@@ -95,7 +95,7 @@ func withExpected(table *iceberg.Schema, wanted []iceberg.NestedField) *iceberg.
 	if slices.EqualFunc(current, wanted, same) {
 		return nil
 	}
-	return iceberg.NewSchemaWithIdentifiers(table.ID, table.IdentifierFieldIDs, append(others, wanted...)...)
+	return withFields(table, append(others, wanted...))
 }
 
 // learnLatest adds the columns of the latest version of a source's subject, and reports whether there is one.

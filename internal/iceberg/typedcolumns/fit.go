@@ -50,11 +50,18 @@ func (s *Shredder) learnsJSON(source Source, p *part) bool {
 func (s *Shredder) MustLearn() bool {
 	for source := range sources {
 		p := &s.reader.parts[source]
-		if s.learnsJSON(source, p) && len(s.set.unmet(nil, source, p)) > 0 {
+		if s.learnsJSON(source, p) && s.set.mustLearn(source, p) {
 			return true
 		}
 	}
 	return false
+}
+
+func (s *Set) mustLearn(source Source, p *part) bool {
+	if s.auto {
+		return s.mustAdapt(source, p.object)
+	}
+	return len(s.unmet(nil, source, p)) > 0
 }
 
 // SplitAndLearn is Split, and also has the set learn from a record that does not fit. If the shredder is stale

@@ -20,6 +20,7 @@ type Format struct {
 	Debezium    bool // values are change events in any encoding, and their rows add the columns
 	Flattened   bool // values are the rows of change events in any encoding, and add columns
 	Paths       bool // a declared name with dots is also a path into nested objects
+	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
 }
 
 // Format returns the format that the set learns by.
@@ -36,7 +37,7 @@ func (f Format) valueSource() Source {
 // Decodes reports whether keys or values are decoded with schemas or as change events.
 func (f Format) Decodes() bool {
 	decodesValues := f.ValueSchema && !f.RawValues
-	return f.KeySchema || f.Debezium || f.Flattened || decodesValues
+	return f.KeySchema || f.Debezium || f.Flattened || f.Auto || decodesValues
 }
 
 // adds reports whether a source adds columns if it is plain JSON, and if it has a schema.
@@ -45,7 +46,7 @@ func (f Format) adds(source Source) (plain, decoded bool) {
 	case Key:
 		return false, f.KeySchema
 	case Value:
-		if f.Flattened {
+		if f.Flattened || (f.Auto && !f.Debezium) {
 			return true, true
 		}
 		values := !f.RawValues && !f.Debezium
@@ -54,9 +55,11 @@ func (f Format) adds(source Source) (plain, decoded bool) {
 	return f.Debezium && source == Row, f.Debezium
 }
 
-// prefersSchema reports whether only a part's schema may add columns for it. The format of flattened events takes both
-// plain JSON and schemas, and a value with a JSON Schema or in Connect's envelope would otherwise count as both.
-func (f Format) prefersSchema(p *part) bool { return f.Flattened && p.outcome.Known }
+// prefersSchema reports whether only a part's schema may add columns for it. Some formats take both plain JSON and
+// schemas, and a value with a JSON Schema or in Connect's envelope would otherwise count as both.
+func (f Format) prefersSchema(p *part) bool {
+	return (f.Flattened && p.outcome.Known) || (f.Auto && p.Type != nil)
+}
 
 // AddsMoreThan reports whether records may have fields that get a column with this format, and none with another.
 func (f Format) AddsMoreThan(other Format) bool {
@@ -109,10 +112,16 @@ func (p *part) openEnvelope(d *decode.Decoder, data []byte) {
 	}
 }
 
+func beginsLikeEnvelope(object []byte) bool {
+	name, _ := jsonscan.NextMember(object, 0)
+	return string(name) == "schema" || string(name) == "payload"
+}
+
 // reader finds the parts of records. They are valid until it reads the next record.
 type reader struct {
 	decodesKeys, decodesValues, unwraps bool
 	opensEnvelopes                      bool // of all values, not only of change events
+	mostlyPlain                         bool // values are searched for an envelope only if they begin like one
 
 	decoding      Decoding
 	keys, values  decode.Decoder
@@ -162,7 +171,7 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 		if err := value.decode(ctx, &r.values, schemas, schema.Value, in.Value, in.Headers); err != nil {
 			return err
 		}
-		if r.opensEnvelopes {
+		if r.opensEnvelopes && (!r.mostlyPlain || beginsLikeEnvelope(value.object)) {
 			value.openEnvelope(&r.values, in.Value)
 		}
 	} else {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 )
@@ -23,6 +24,7 @@ const leavesPerColumn = 4
 // The fields that it adds have no ids yet. Set.add and Set.extend assign those.
 type joiner struct {
 	nameBytes int
+	auto      bool           // the table is an auto table
 	leaves    int            // how many primitive fields may still be added
 	around    []*decode.Type // the types that enclose the current one, outermost first; it reveals recursion
 	changed   bool           // the column's type or entries have changed
@@ -107,7 +109,7 @@ func (j *joiner) unrollFields(t *decode.Type, h history) (columns []datafile.Col
 	a := assign(nil, inStruct, t, h)
 	for i, f := range a.fields {
 		if j.leaves >= 0 && j.adds(a, i) {
-			columns = append(columns, j.unroll(fieldName(columns, f.Name), f.Type, a.history(i)))
+			columns = append(columns, j.unroll(j.fieldName(columns, f.Name), f.Type, a.history(i)))
 			a.addColumn(i)
 		}
 	}
@@ -115,11 +117,14 @@ func (j *joiner) unrollFields(t *decode.Type, h history) (columns []datafile.Col
 	return columns
 }
 
+func (j *joiner) fieldName(siblings []datafile.Column, field string) string {
+	return fieldName(siblings, nameFor(field, j.auto))
+}
+
 // fieldName returns the name for a new field of a struct. It appends a number if a sibling has the name in any case,
 // because engines ignore case: city beside City becomes city_2. The name null becomes null_2, because ClickHouse
 // refuses it.
-func fieldName(siblings []datafile.Column, field string) string {
-	wanted := columnName(field)
+func fieldName(siblings []datafile.Column, wanted string) string {
 	name := wanted
 	taken := func(c datafile.Column) bool { return strings.EqualFold(c.Name, name) }
 	for n := 2; name == "null" || slices.ContainsFunc(siblings, taken); n++ {
@@ -169,6 +174,9 @@ func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Col
 	if t.Null {
 		return c
 	}
+	if autotype.IsUndecided(&c) {
+		return j.decide(c, t, h)
+	}
 	if restored, ok := j.restore(c, t.For(c.Kind), h); ok {
 		return restored
 	}
@@ -203,6 +211,15 @@ func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Col
 	return c
 }
 
+// decide gives a schema's type to a field that plain JSON has left undecided.
+func (j *joiner) decide(c datafile.Column, t *decode.Type, h history) datafile.Column {
+	j.leaves = max(j.leaves+c.Leaves(), 1)
+	own, _ := j.create(c.Name, t, h)
+	own.ID, own.Aliases = c.ID, c.Aliases
+	j.replaced = j.replaced || c.Kind != datafile.String || own.Kind != datafile.String
+	return own
+}
+
 func (j *joiner) joinEntries(columns []datafile.Column, t *decode.Type, h history) []datafile.Column {
 	defer j.enter(t)()
 	columns = slices.Clone(columns)
@@ -219,7 +236,7 @@ func (j *joiner) joinFields(columns []datafile.Column, a *assignment) []datafile
 		if i := a.matched[field]; i != none {
 			columns[i] = j.join(columns[i], f.Type, a.history(field))
 		} else if j.adds(a, field) && j.leaves > 0 {
-			c, _ := j.create(fieldName(columns, a.places[field].name), f.Type, a.history(field))
+			c, _ := j.create(j.fieldName(columns, a.places[field].name), f.Type, a.history(field))
 			columns = append(columns, c)
 			a.addColumn(field)
 		}

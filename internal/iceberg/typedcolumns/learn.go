@@ -18,6 +18,10 @@ func (s *Set) Learn(values iter.Seq[[]byte]) bool {
 // learnObjects adds and widens columns for JSON objects, and reports whether it changed any. It merges the needs of all
 // objects before it changes a column, so that 10 followed by 19.99 gives a double at once, without a widening.
 func (s *Set) learnObjects(objects iter.Seq2[Source, *part]) bool {
+	if s.auto {
+		return s.learnAuto(objects)
+	}
+
 	var needs, found []need
 	var order []field
 	positions := map[field]int{}

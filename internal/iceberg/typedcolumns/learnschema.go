@@ -83,13 +83,7 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	j := joiner{nameBytes: s.limits.NameBytes, leaves: leavesPerColumn * s.limits.Columns}
-	for key := range s.fields {
-		if c := s.target(key); c != nil {
-			j.leaves -= c.Leaves()
-		}
-	}
-
+	j := joiner{nameBytes: s.limits.NameBytes, auto: s.auto, leaves: s.freeLeaves()}
 	targets, names := targetsOf(s.list, source)
 	keys := make([]field, len(targets))
 	for i, position := range targets {
@@ -130,13 +124,24 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 	}
 }
 
+// freeLeaves returns how many primitive fields the table may still get.
+func (s *Set) freeLeaves() int {
+	free := leavesPerColumn * s.limits.Columns
+	for key := range s.fields {
+		if c := s.target(key); c != nil {
+			free -= c.Leaves()
+		}
+	}
+	return free
+}
+
 // targetsOf returns, for each field of a source, the position of its target in columns, and that column's entries. The
 // target is the field's pending column if it has one, and else its primary one.
 func targetsOf(columns []Column, source Source) (positions []int, names []knownAs) {
 	index := map[string]int{}
 	for position := range columns {
 		c := &columns[position]
-		if c.Source != source || c.Role == Variant || c.Role == Retired {
+		if c.Source != source || c.Role == Variant || c.Role == Retired || c.Role == Empty {
 			continue
 		}
 		i, ok := index[c.Field]
@@ -184,14 +189,19 @@ func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history, at Po
 	case j.replaced:
 		s.widenFor(at, c)
 	case j.changed:
-		next := s.nextID
-		c.Column = withIDs(c.Column, &s.nextID, false)
-		if c.firstNewID == 0 && s.nextID > next {
-			c.firstNewID = next
-		}
-		*target = c
-		s.version++
+		s.changeInPlace(target, c)
 	}
+}
+
+// changeInPlace makes c the target, and gives ids to the fields that it has gained.
+func (s *Set) changeInPlace(target *Column, c Column) {
+	next := s.nextID
+	c.Column = withIDs(c.Column, &s.nextID, false)
+	if c.firstNewID == 0 && s.nextID > next {
+		c.firstNewID = next
+	}
+	*target = c
+	s.version++
 }
 
 // HasNewInput reports whether columns read records in a way that none of the older columns does: from another source,
@@ -203,19 +213,23 @@ func HasNewInput(older, columns []Column) bool {
 		decoded bool
 	}
 	ways := func(c *Column) []way {
+		in := c.input
+		if c.inAuto && c.Source == Value { // Its format reads both.
+			in = schemaOrJSON
+		}
 		return [][]way{
 			plainJSON: {{c.Source, false}}, schemaOrJSON: {{c.Source, false}, {c.Source, true}},
 			schemaOnly: {{c.Source, true}},
-		}[c.input]
+		}[in]
 	}
 
 	known := map[way]bool{}
-	for _, c := range Without(Retired, older) {
+	for _, c := range Written(older) {
 		for _, w := range ways(&c) {
 			known[w] = true
 		}
 	}
-	return slices.ContainsFunc(Without(Retired, columns), func(c Column) bool {
+	return slices.ContainsFunc(Written(columns), func(c Column) bool {
 		return slices.ContainsFunc(ways(&c), func(w way) bool { return !known[w] })
 	})
 }

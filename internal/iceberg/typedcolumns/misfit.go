@@ -13,7 +13,7 @@ import (
 // Cause says what is wrong with a value of a record that was read. Tables store its number.
 type Cause uint8
 
-// The causes, the most serious first.
+// The causes. Up to Missing, the most serious come first.
 const (
 	Placeholder    Cause = iota // Debezium has sent its placeholder instead of the value
 	Truncation                  // the record says that the database's table was emptied
@@ -25,7 +25,16 @@ const (
 	ForcesText                  // the value does not fit the type that its column had before it became text
 	Unconverted                 // the value does not convert to its column's type, so it is null
 	Missing                     // the value is text that means missing, so it is null
-	Causes                      // one more than the highest cause
+
+	// Only auto tables have the others.
+	Odd // the value is of another kind than nearly all of its field, so it is null
+	NumberAsText
+	LocalTimeAsText
+	ZonedTimeAsText
+	ObjectAsText
+	ArrayAsText
+
+	Causes // one more than the highest cause
 )
 
 // AsText reports whether the cause is a number or a boolean in a text column.
@@ -48,6 +57,8 @@ type Misfits struct {
 	Counts map[Misfit]int64
 	// KeyForms holds the first two forms that the keys of change events have had, or zeros. See keyForm.
 	KeyForms [2]uint32
+	// Held counts, by id, the values in each column and nested field that is Auto.
+	Held []int64
 }
 
 // Count adds n values of one kind.
@@ -56,6 +67,19 @@ func (m *Misfits) Count(kind Misfit, n int64) {
 		m.Counts = map[Misfit]int64{}
 	}
 	m.Counts[kind] += n
+}
+
+// Add includes the counts of other records.
+func (m *Misfits) Add(other *Misfits) {
+	for kind, n := range other.Counts {
+		m.Count(kind, n)
+	}
+	for _, form := range other.KeyForms {
+		m.AddKeyForm(form)
+	}
+	for id, n := range other.Held {
+		m.CountHeld(id, n)
+	}
 }
 
 // Kinds lists the kinds that were counted, the most serious first.

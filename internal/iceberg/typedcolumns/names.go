@@ -45,8 +45,15 @@ func FixedNames(table *iceberg.Schema) datafile.Names {
 	return datafile.Names{}
 }
 
-// plainName reserves the name of a field's primary column.
-func (s *Set) plainName(f field) string { return s.freeName(unreserved(f.columnName(), s.fixed)) }
+// plainName reserves the name of a field's new column, which it takes from the field's Empty one.
+func (s *Set) plainName(f field) string {
+	s.dropEmpty(f)
+	return s.freeName(s.wantedName(f))
+}
+
+func (s *Set) wantedName(f field) string {
+	return unreserved(cmp.Or(nameFor(f.name, s.auto), wholeNames[f.source]), s.fixed)
+}
 
 func unreserved(name string, fixed datafile.Names) string {
 	if reserved(name, fixed) {
@@ -77,14 +84,35 @@ func columnName(name string) string {
 	}, name)
 }
 
+// ownName is the name of a field in an auto table. It replaces only what engines cannot read or quote: control characters,
+// quotes, backslashes, and dots, which Iceberg takes for nesting.
+func ownName(name string) string {
+	return strings.Map(func(r rune) rune {
+		if r == utf8.RuneError || !unicode.IsPrint(r) || strings.ContainsRune(".\"'`\\", r) {
+			return '_'
+		}
+		return r
+	}, name)
+}
+
+func nameFor(field string, auto bool) string {
+	if auto {
+		return ownName(field)
+	}
+	return columnName(field)
+}
+
 // WithPrefix returns a table's schema with another prefix of the fixed columns. A field gets its own name if that has
-// become free, and loses it if a fixed column now has it. Ids, types and positions stay.
+// become free, and loses it if a fixed column now has it. In an auto table, a field also gets back the characters that
+// the rules of other tables have replaced. Ids, types and positions stay.
 func WithPrefix(table *iceberg.Schema, prefix string) *iceberg.Schema {
 	before := FixedNames(table)
 	after := &Set{fixed: datafile.Names{Prefix: prefix}, names: map[string]bool{}}
 	freed := map[int]string{} // by column id: the field's own name
 	for _, c := range NewSet(table, 0, Limits{}).list {
-		if name := c.key().columnName(); c.Role == Primary && Shadowed(name, before.Prefix) {
+		name := nameFor(c.Field, c.inAuto)
+		respelled := c.inAuto && c.Aliases == nil && name != c.Name
+		if c.Role == Primary && (respelled || Shadowed(name, before.Prefix)) {
 			freed[c.ID] = name
 		}
 	}
@@ -107,6 +135,13 @@ func WithPrefix(table *iceberg.Schema, prefix string) *iceberg.Schema {
 		f.Name = after.freeName(unreserved(cmp.Or(freed[f.ID], f.Name), after.fixed))
 	}
 	return iceberg.NewSchemaWithIdentifiers(table.ID, table.IdentifierFieldIDs, fields...)
+}
+
+// NewEmptyAutoSet is NewEmptySet for an auto table.
+func NewEmptyAutoSet(prefix string, limits Limits) *Set {
+	s := NewEmptySet(prefix, limits)
+	s.auto = true
+	return s
 }
 
 // NewEmptySet returns the set of a table that has no typed columns yet. Its Learn and Declare show the names and types

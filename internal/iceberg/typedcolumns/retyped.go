@@ -31,7 +31,7 @@ func RetypingsOf(columns []Column) Retypings {
 	all := Retypings{}
 	for _, c := range columns {
 		switch {
-		case c.Role == Retired || c.Declared():
+		case c.Role == Retired || c.Declared() || (c.Auto() && !c.FromSchema()):
 		case c.Retyped != nil:
 			all[c.ID] = c.Retyped
 		case c.BeganBlank:
@@ -45,9 +45,11 @@ func RetypingsOf(columns []Column) Retypings {
 func (s *Set) SetRetypings(all Retypings) {
 	for i := range s.list {
 		c := &s.list[i]
-		if r := all[c.ID]; r != nil && r.From == "" {
+		switch r := all[c.ID]; {
+		case c.Auto() && !c.FromSchema():
+		case r != nil && r.From == "":
 			c.BeganBlank = true
-		} else {
+		default:
 			c.Retyped = r
 		}
 	}
@@ -110,6 +112,8 @@ func declaredName(c *datafile.Column) string {
 		return "double"
 	case datafile.Timestamp:
 		return "timestamp"
+	case datafile.LocalTimestamp:
+		return localTimestampName
 	}
 	return strings.ReplaceAll(icebergType(c).Type(), " ", "")
 }

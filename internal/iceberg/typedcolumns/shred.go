@@ -3,6 +3,7 @@ package typedcolumns
 import (
 	"context"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/record"
@@ -34,6 +35,7 @@ type Shredder struct {
 	reader, ahead reader // for Split and for Learn
 	bindings      [sources]map[writerType]*rootBinding
 	converter     converter
+	auto          autoShredder
 	cells         []datafile.Cell
 	carrier       *carrier // nil until a row without a value comes
 
@@ -51,12 +53,17 @@ type writerType struct {
 	writer *decode.Writer
 }
 
-// NewShredder returns a shredder for the columns of a file, omitting retired ones.
-func NewShredder(columns []Column) *Shredder {
-	columns = Without(Retired, columns)
+// NewShredder returns a shredder for the columns of a file, omitting those that are not Written.
+func NewShredder(all []Column) *Shredder {
+	return newShredder(all, len(all) > 0 && all[0].inAuto)
+}
+
+func newShredder(all []Column, auto bool) *Shredder {
+	columns := Written(all)
 	s := &Shredder{
 		columns: columns, cells: make([]datafile.Cell, len(columns)), types: make([]*decode.Type, len(columns)),
 	}
+	s.auto.plans = make([]*autotype.Plan, len(columns))
 	s.objects[Value] = map[string]*fieldColumns{}
 	s.follows[Value].plain = true
 	if len(columns) > 0 {
@@ -65,9 +72,13 @@ func NewShredder(columns []Column) *Shredder {
 
 	for i := range columns {
 		s.reader.wants(columns[i].Source, columns[i].input != plainJSON)
-		if columns[i].input != schemaOnly {
+		if columns[i].input != schemaOnly || columns[i].Auto() {
 			s.index(i)
 		}
+	}
+	if auto {
+		s.reader.mostlyPlain = true
+		s.indexAuto(all)
 	}
 	return s
 }
@@ -76,7 +87,8 @@ func NewShredder(columns []Column) *Shredder {
 func (s *Set) Shredder() *Shredder {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	sh := NewShredder(s.list)
+	sh := newShredder(s.list, s.auto)
+	sh.auto.hasRoom = len(s.fields)+s.empties() < s.limits.Columns
 	sh.set, sh.version = s, s.version
 	sh.reader.use(s.decoding.orZero())
 	sh.Expect(s.format)

@@ -3,6 +3,7 @@ package typedcolumns
 import (
 	"bytes"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
@@ -52,7 +53,7 @@ func (s *Shredder) index(position int) {
 			f.target = position
 		}
 		f.only = kindTyped
-		if len(f.all) == 1 && c.Role != Variant && c.Retyped == nil {
+		if len(f.all) == 1 && c.Role != Variant && c.Retyped == nil && !c.Undecided {
 			f.only = c.kind
 		}
 		if f.integers == 0 && (c.kind == kindLong || c.kind == kindDouble) {
@@ -81,14 +82,16 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 	fits = true
 	filled := false
 	previous := &s.starts[source]
+	s.auto.deferred = s.auto.deferred[:0]
 	at := 0
 	for {
 		var f *fieldColumns
+		var name []byte // unless f was predicted
 		if previous != nil && previous.next != nil && bytes.HasPrefix(object[at:], previous.gap) {
 			f = previous.next
 			at += len(previous.gap)
 		} else {
-			f, at = s.nextField(source, previous, object, at)
+			f, name, at = s.nextField(source, previous, object, at)
 		}
 		if at < 0 {
 			break
@@ -112,7 +115,7 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 				unfit += s.putPaths(f, raw)
 			}
 			cell := &s.cells[f.target]
-			if plain && f.only == kindString {
+			if plain && f.only == kindString && !(s.auto.on && autotype.MayBeTime(raw[1:])) {
 				cell.Valid = true
 				cell.Bytes = raw[1 : len(raw)-1]
 				continue
@@ -122,11 +125,25 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 				continue
 			}
 		}
+		if s.auto.on && (f == nil || len(f.all) == 0) {
+			if f != nil {
+				name = []byte(f.name)
+			}
+			s.auto.deferred = append(s.auto.deferred, rawMember{name, raw})
+			continue
+		}
 		if held, fixed := s.putMember(f, raw, adds); !held {
 			getsNoColumn := f == nil && !adds
 			fits = fits && (fixed || getsNoColumn)
 			unfit++
 		}
+	}
+
+	if len(s.auto.deferred) > 0 && at != jsonscan.Invalid {
+		n, deferredFit := s.putDeferred(source, adds)
+		unfit += n
+		fits = fits && deferredFit
+		filled = true
 	}
 
 	if at == jsonscan.Invalid || s.converter.exceeded() {
@@ -140,10 +157,12 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 
 // nextField reads the next member's name, as jsonscan.NextMember does, and returns the member's columns, or nil if it
 // has none. It records them in previous, the member before it, unless that is nil.
-func (s *Shredder) nextField(source Source, previous *fieldColumns, object []byte, at int) (f *fieldColumns, next int) {
-	name, next := jsonscan.NextMember(object, at)
+func (s *Shredder) nextField(
+	source Source, previous *fieldColumns, object []byte, at int,
+) (f *fieldColumns, name []byte, next int) {
+	name, next = jsonscan.NextMember(object, at)
 	if name == nil {
-		return &s.unnamed, next
+		return &s.unnamed, nil, next
 	}
 
 	f = s.objects[source][string(name)]
@@ -151,12 +170,17 @@ func (s *Shredder) nextField(source Source, previous *fieldColumns, object []byt
 		previous.next = f
 		previous.gap = append(previous.gap[:0], object[at:next]...)
 	}
-	return f, next
+	return f, name, next
 }
 
 // putMember fills the cells of one JSON member, and reports whether its target holds the value. If not, fixed reports
 // that learning would not help, as with NaN, or with "free" in a declared long. f is nil if the member has no column.
 func (s *Shredder) putMember(f *fieldColumns, raw []byte, adds bool) (held, fixed bool) {
+	if f != nil && len(f.all) == 1 && s.auto.plans[f.target] != nil { // the usual case in an auto table
+		s.putAuto(f.target, raw)
+		return s.noteRemarks(s.auto.reader.Remarks)
+	}
+
 	var m member
 	m.parse(raw)
 	if f == nil || len(f.all) == 0 {
@@ -167,14 +191,19 @@ func (s *Shredder) putMember(f *fieldColumns, raw []byte, adds bool) (held, fixe
 	}
 
 	for _, i := range f.all {
-		if s.types[i] != nil {
+		switch {
+		case s.auto.plans[i] != nil:
+			s.putAuto(i, raw)
+		case s.types[i] != nil:
 			s.converter.arena.ReadJSON(s.types[i], raw, &s.cells[i])
-		} else {
+		default:
 			s.cells[i] = f.cell(&s.columns[i], &m)
 		}
 	}
 
 	switch c := &s.columns[f.target]; {
+	case s.auto.plans[f.target] != nil: // It was read last.
+		return s.noteRemarks(s.auto.reader.Remarks)
 	case m.null():
 	case !s.cells[f.target].Valid:
 		s.noteNull(c, raw)

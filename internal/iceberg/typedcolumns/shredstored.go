@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/schema"
@@ -42,6 +43,7 @@ type carrier struct {
 	columns   []carriedColumn
 	bindings  map[[2]int]*binding // by the positions in stored and in the shredder
 	converter converter
+	reader    autotype.Reader
 }
 
 // carriedColumn says where one of the shredder's columns finds its value.
@@ -77,15 +79,35 @@ func (c *carrier) fill(cells []datafile.Cell) {
 		carried := &c.columns[i]
 		original := c.stored.original(carried.field, cells)
 		isOriginal := original != none && original == carried.same
-		if !isOriginal && c.to.columns[carried.position].Role != Variant {
+		switch column := &c.to.columns[carried.position]; {
+		case original != none && column.Auto() && !column.FromSchema():
+			c.readAgain(carried, c.stored.columns[original].jsonOf(&cells[original]))
+		case !isOriginal && column.Role != Variant:
 			c.derive(carried, original, cells)
 		}
 
 		// If the conversion gives null and the row has a cell in this very column, that cell is kept.
 		cell := &c.to.cells[carried.position]
-		if !cell.Valid && carried.same != none {
+		if (!cell.Valid || isOriginal) && carried.same != none {
 			*cell = cells[carried.same]
 		}
+	}
+}
+
+// readAgain fills an Auto column from the JSON of the original cell. It does so even if the column has that cell, so that
+// the value is counted like any other.
+func (c *carrier) readAgain(carried *carriedColumn, raw []byte) {
+	s := c.to
+	c.reader.Arena = &c.converter.arena
+	c.reader.Read(s.auto.plans[carried.position], raw, &s.cells[carried.position])
+	if !carried.target {
+		return
+	}
+
+	_, fixed := s.noteRemarks(c.reader.Remarks)
+	if !fixed && s.set != nil {
+		object := append(appendName([]byte("{"), []byte(s.columns[carried.position].Field)), raw...)
+		s.set.Learn(slices.Values([][]byte{append(object, '}')}))
 	}
 }
 

@@ -29,7 +29,7 @@ type storedField struct {
 func NewStored(schema *iceberg.Schema) *Stored {
 	typed := NewSet(schema, 0, Limits{}).list
 	s := &Stored{columns: append(unrecognized(schema, typed), typed...)}
-	s.columns = slices.DeleteFunc(s.columns, func(c Column) bool { return c.Source != Value })
+	s.columns = slices.DeleteFunc(s.columns, func(c Column) bool { return c.Source != Value || c.Role == Empty })
 	slices.SortFunc(s.columns, func(a, b Column) int { return a.ID - b.ID })
 
 	for position, c := range s.columns {
@@ -189,10 +189,12 @@ func (c *Column) jsonOf(cell *datafile.Cell) []byte {
 			return raw
 		}
 	}
-	return cellJSON(&c.Column, cell)
+	return cellJSON(&c.Column, cell, c.inAuto)
 }
 
-func cellJSON(c *datafile.Column, cell *datafile.Cell) []byte {
+// cellJSON returns a cell as JSON. With omitsNulls, a struct has no member for a null field, so that it gives the right
+// keys once it has become a map.
+func cellJSON(c *datafile.Column, cell *datafile.Cell, omitsNulls bool) []byte {
 	if !cell.Valid || !c.Kind.Nested() {
 		return primitiveValue(c, cell).AppendJSON(nil)
 	}
@@ -205,15 +207,16 @@ func cellJSON(c *datafile.Column, cell *datafile.Cell) []byte {
 	for i := range cell.Items {
 		field, item := &c.Fields[i%len(c.Fields)], &cell.Items[i]
 		switch {
+		case c.Kind == datafile.Struct && omitsNulls && !item.Valid:
 		case c.Kind == datafile.Struct:
-			dst = appendMember(dst, namesOf(field, field.Name), cellJSON(field, item))
+			dst = appendMember(dst, namesOf(field, field.Name), cellJSON(field, item, omitsNulls))
 		case c.Kind == datafile.List:
-			dst = append(separate(dst), cellJSON(field, item)...)
+			dst = append(separate(dst), cellJSON(field, item, omitsNulls)...)
 		case i%2 == 0:
 			key, _ := primitiveValue(field, item).Text(nil)
 			dst = appendName(dst, key.Bytes)
 		default:
-			dst = append(dst, cellJSON(field, item)...)
+			dst = append(dst, cellJSON(field, item, omitsNulls)...)
 		}
 	}
 	return append(dst, brackets[1])

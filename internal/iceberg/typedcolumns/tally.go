@@ -112,6 +112,9 @@ func (s *Shredder) Count(t *Tally) {
 	for _, m := range s.misfits {
 		t.Misfits.Count(m.Misfit, 1)
 	}
+	if s.auto.on {
+		s.countHeld(&t.Misfits)
+	}
 }
 
 // whyUnfilled explains a part that has filled no column although the format wants columns for it.
@@ -147,6 +150,8 @@ func (s *Shredder) whyUnfilled(source Source, p *part) Reason {
 		return NotChange
 	case o.Named:
 		return Mismatch
+	case s.format.Auto:
+		return NotJSON
 	}
 	return NoSchema
 }

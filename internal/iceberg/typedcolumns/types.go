@@ -103,6 +103,9 @@ func TypeName(t iceberg.Type) string {
 	return fmt.Sprintf("%s<%s>", t.Type(), strings.Join(parts, ", "))
 }
 
+// localTimestampName declares a time without a zone.
+const localTimestampName = "timestamp_ntz"
+
 // declaredColumn returns a column of a type that a topic names, such as long or decimal(10,2).
 func declaredColumn(typeName string) (c Column, ok bool) {
 	name, arguments, _ := strings.Cut(typeName, "(")
@@ -116,6 +119,8 @@ func declaredColumn(typeName string) (c Column, ok bool) {
 	switch name {
 	case "date":
 		c.Kind, c.kind = datafile.Date, kindTyped
+	case localTimestampName:
+		c.Kind, c.kind = datafile.LocalTimestamp, kindTyped
 	case "decimal":
 		c.Kind, c.kind = datafile.Decimal, kindTyped
 	}
@@ -139,4 +144,25 @@ func withIDs(c datafile.Column, next *int, fresh bool) datafile.Column {
 		c.Fields[i] = withIDs(c.Fields[i], next, fresh)
 	}
 	return c
+}
+
+// Visit calls visit for the column and each field nested in it. The path is "" for the column, and otherwise has the
+// names that lead to the field, as in ".items.element.price".
+func (c Column) Visit(visit func(f *datafile.Column, path string)) { visitFields(&c.Column, "", visit) }
+
+func visitFields(c *datafile.Column, path string, visit func(f *datafile.Column, path string)) {
+	visit(c, path)
+	for i := range c.Fields {
+		visitFields(&c.Fields[i], path+"."+c.Fields[i].Name, visit)
+	}
+}
+
+// PathTo returns the path of Visit for the field with an id, if the column has or is that field.
+func (c Column) PathTo(id int) (path string, found bool) {
+	c.Visit(func(f *datafile.Column, at string) {
+		if f.ID == id {
+			path, found = at, true
+		}
+	})
+	return path, found
 }

@@ -63,6 +63,32 @@ func (j *job) commitColumns(ctx context.Context, set *typedcolumns.Set) error {
 	return err
 }
 
+// review changes the types of an auto table if its counts call for that, and then returns errNewColumns.
+func (j *job) review(ctx context.Context) error {
+	t := j.tail
+	if !t.columns.Auto() || t.awaitsRefill || t.view != nil {
+		return nil
+	}
+
+	var counts typedcolumns.Misfits
+	for _, f := range t.files() {
+		f.AddMisfitsTo(&counts)
+	}
+	if !t.replacesBase {
+		base, err := t.overlay.Misfits(ctx, nil)
+		if err != nil {
+			return err
+		}
+		counts.Add(&base)
+	}
+
+	set := j.tableColumns()
+	if !set.Review(&counts) {
+		return nil
+	}
+	return j.commitColumns(ctx, set)
+}
+
 // prepare gives the tail the table's columns, and decides whether it replaces the table's rows. It runs for a new tail,
 // and whenever the table's columns or files have changed.
 func (j *job) prepare(ctx context.Context) error {
@@ -101,12 +127,13 @@ func (t *tail) useColumns(set *typedcolumns.Set) {
 func (j *job) completeRows(ctx context.Context, columns []typedcolumns.Column) (err error) {
 	t := j.tail
 	t.unfilled = nil
+	t.awaitsRefill = false
 	if t.replacesBase {
 		return nil
 	}
 
 	var lacking bool
-	if len(columns) > 0 || j.base.Decoding.Generation > 0 {
+	if len(columns) > 0 || j.base.Decoding.Generation > 0 || j.base.Auto() {
 		lacking, t.unfilled, err = t.overlay.LacksValues(ctx, j.format())
 		if err != nil {
 			return err
@@ -125,6 +152,8 @@ func (j *job) completeRows(ctx context.Context, columns []typedcolumns.Column) (
 		j.replaceBase()
 	case dirty:
 		return errCompacting
+	default:
+		t.awaitsRefill = true
 	}
 	return nil
 }

@@ -94,6 +94,9 @@ func (j *job) attempt(ctx context.Context) (*overlay.View, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := j.review(ctx); err != nil {
+		return nil, err
+	}
 	return j.publish(ctx)
 }
 

@@ -34,6 +34,7 @@ type tail struct {
 	replacesBase bool
 	prepared     bool                  // replacesBase, unfilled and columns fit the table
 	unfilled     map[int]bool          // by id, the columns that lack the values of some of the table's files
+	awaitsRefill bool                  // some of the table's files lack values, so their counts are incomplete
 	columns      *typedcolumns.Set     // nil if the table has only raw values
 	written      []typedcolumns.Column // the columns for which the pieces have all values
 	missing      []schema.ID           // some of the schemas that records named and the registry did not have

@@ -85,7 +85,7 @@ func findTyped(columns []typedcolumns.Column, name string) *Column {
 // findRoot finds a typed column by its name, or else by a name of its field. While the column is being widened it
 // returns the replacement, so that the backfill also clusters.
 func findRoot(columns []typedcolumns.Column, name string) *typedcolumns.Column {
-	columns = typedcolumns.Without(typedcolumns.Retired, columns)
+	columns = typedcolumns.Written(columns)
 	i := slices.IndexFunc(columns, func(c typedcolumns.Column) bool { return strings.EqualFold(c.Name, name) })
 	if i < 0 {
 		i = slices.IndexFunc(columns, func(c typedcolumns.Column) bool {

@@ -14,18 +14,18 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
-// ApplyPrefix renames the table's columns if its topic has chosen another prefix. It rewrites manifests, but no data
-// file. Any process may call it, since it changes no row. It returns base if that is up to date, and otherwise the
-// newest state.
+// ApplyPrefix renames the table's columns if its topic has chosen another prefix, and makes it an auto table if the topic
+// asks for that. It rewrites manifests, but no data file. Any process may call it, since it changes no row. It returns
+// base if that is up to date, and otherwise the newest state.
 func ApplyPrefix(ctx context.Context, t *tables.Table, base *tables.State, topic TopicSettings) (*tables.State, error) {
-	if !needsPrefix(base, topic) {
+	if !needsPrefix(base, topic) && !becomesAuto(base, topic) {
 		return base, nil
 	}
 
 	var after *tables.State
 	err := t.WithLatest(ctx, func(s *tables.State) (err error) {
 		after = s
-		if needsPrefix(s, topic) {
+		if needsPrefix(s, topic) || becomesAuto(s, topic) {
 			after, err = commitPrefix(ctx, t, s, topic)
 		}
 		return err
@@ -44,14 +44,27 @@ func needsPrefix(s *tables.State, topic TopicSettings) bool {
 	return topic.Version >= s.Metadata().Properties().GetInt64(tables.PrefixVersionProperty, 0)
 }
 
+// becomesAuto ignores the topic's version, since no setting turns an auto table back.
+func becomesAuto(s *tables.State, topic TopicSettings) bool {
+	return topic.Config.WantsAutoTable(s.Snapshot() != 0) && !s.Deleting() && !s.Auto()
+}
+
 func commitPrefix(
 	ctx context.Context, t *tables.Table, base *tables.State, topic TopicSettings,
 ) (*tables.State, error) {
-	prefix, _ := topic.Config.ColumnPrefix()
+	prefix := base.Names().Prefix
+	if needsPrefix(base, topic) {
+		prefix, _ = topic.Config.ColumnPrefix()
+	}
 	schema := typedcolumns.WithPrefix(base.Schema(), prefix)
+	if becomesAuto(base, topic) {
+		// The column of a dropped value's field is all that is left of it, so it cannot be merged into another.
+		schema = typedcolumns.ToAuto(base.Schema(), base.Metadata().LastColumnID(), prefix, base.HasDroppedValues())
+	}
 
 	properties, outdated := renamedProperties(base.Metadata(), schema)
-	properties[tables.PrefixVersionProperty] = strconv.FormatInt(topic.Version, 10)
+	version := max(topic.Version, base.Metadata().Properties().GetInt64(tables.PrefixVersionProperty, 0))
+	properties[tables.PrefixVersionProperty] = strconv.FormatInt(version, 10)
 	properties[tables.PrefixMark] = "korvet 0.6.0 and earlier cannot write this table's columns"
 	var updates []table.Update
 	if len(outdated) > 0 {

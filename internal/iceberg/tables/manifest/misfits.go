@@ -11,9 +11,11 @@ const (
 	keyFormID    = tallyID + 900  // + index
 	misfitID     = tallyID + 1000 // + idsPerColumn × column id + cause
 	idsPerColumn = 16
+	heldID       = tallyID + 100_000_000 // + column id
 
 	// maxMisfitKinds bounds the counts of a file that name a column, because processes keep all tallies in memory. The
-	// least serious ones are added up without their columns.
+	// least serious ones are added up without their columns. An auto table has no such limit, since its types follow from
+	// the counts, and it has one for each field anyway.
 	maxMisfitKinds = 32
 )
 
@@ -26,10 +28,16 @@ func encodeMisfits(tally map[int]int64, m *typedcolumns.Misfits) {
 
 	for i, kind := range m.Kinds() {
 		column := kind.Column
-		if i >= maxMisfitKinds {
+		if i >= maxMisfitKinds && m.Held == nil {
 			column = 0
 		}
 		tally[misfitID+idsPerColumn*column+int(kind.Cause)] += m.Counts[kind]
+	}
+
+	for id, n := range m.Held {
+		if n > 0 {
+			tally[heldID+id] = n
+		}
 	}
 }
 
@@ -42,7 +50,10 @@ func addMisfits(sum *typedcolumns.Misfits, tally map[int]int64) {
 	for id, n := range tally {
 		code := id - misfitID
 		kind := typedcolumns.Misfit{Cause: typedcolumns.Cause(code % idsPerColumn), Column: code / idsPerColumn}
-		if code >= 0 && kind.Cause < typedcolumns.Causes {
+		switch {
+		case id >= heldID:
+			sum.CountHeld(id-heldID, n)
+		case code >= 0 && kind.Cause < typedcolumns.Causes:
 			sum.Count(kind, n)
 		}
 	}

@@ -58,6 +58,9 @@ type Rules struct {
 	Declared map[string]string
 	Format   typedcolumns.Format
 	Cluster  ClusterRules
+	// Reviews lets the counts of an auto table change its types. Set it only if the table has all records of its topic.
+	// A live table also counts the others, and the two would undo each other's changes.
+	Reviews bool
 	// DropValues rewrites the files below the log start without the raw values that their typed columns hold, even with
 	// RepairOnly.
 	DropValues bool
@@ -107,6 +110,9 @@ func mergeAndEvolve(
 
 		set = r.columnsOf(s)
 		s, m, err = mergeStep(ctx, t, s, fence, rewrite.LearningColumns(s, set), r)
+		if err == nil && m.Files == 0 && r.Reviews {
+			err = Review(ctx, t, s, set, nil)
+		}
 		nothingToDo := m.Files == 0 && set.Version() == 0
 		if err != nil || nothingToDo {
 			return s, m, err

@@ -36,6 +36,32 @@ func awaitsWidening(s *tables.State, set *typedcolumns.Set) bool {
 	})
 }
 
+// Review has the set of an auto table change its types as the counts call for: those of a state's files, and of incoming
+// ones that were written with the set.
+func Review(
+	ctx context.Context, t *tables.Table, s *tables.State, set *typedcolumns.Set, incoming []manifest.Added,
+) error {
+	if !set.Auto() {
+		return nil
+	}
+	files, err := t.Files(ctx, s)
+	if err != nil {
+		return err
+	}
+
+	counts, complete := tables.Census(files, s, set)
+	if !complete {
+		return nil
+	}
+	for _, a := range incoming {
+		if a.Tally != nil {
+			counts.Add(&a.Tally.Misfits)
+		}
+	}
+	set.Review(&counts)
+	return nil
+}
+
 // Widen changes the types of a small table's columns and backfills them in one commit, if base awaits that.
 // incoming are files that were written with set and are about to be appended: Widen deletes them and returns
 // replacements with the columns of the new state. A nil state without an error means that nothing was changed, and that

@@ -108,6 +108,23 @@ func (o *Overlay) LacksValues(
 	return lacks, incomplete, nil
 }
 
+// Misfits adds up the misfits of the base and of some added files.
+func (o *Overlay) Misfits(ctx context.Context, added []MixedFile) (all typedcolumns.Misfits, _ error) {
+	if o.misfits == nil {
+		files, err := o.Files(ctx)
+		if err != nil {
+			return all, err
+		}
+		o.misfits = new(files.Misfits())
+	}
+
+	all.Add(o.misfits)
+	for _, f := range added {
+		f.AddMisfitsTo(&all)
+	}
+	return all, nil
+}
+
 // HideBefore hides the base's rows of a partition below an offset.
 func (o *Overlay) HideBefore(ctx context.Context, partition int32, start int64) error {
 	if start <= 0 {

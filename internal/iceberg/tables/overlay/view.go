@@ -208,18 +208,9 @@ func viewProperties(m table.Metadata) iceberg.Properties {
 
 // addWarnings sets notices.Property for a view with some added files, if it has warnings.
 func (o *Overlay) addWarnings(ctx context.Context, properties iceberg.Properties, added []MixedFile) error {
-	if o.misfits == nil {
-		files, err := o.Files(ctx)
-		if err != nil {
-			return err
-		}
-		o.misfits = new(files.Misfits())
-	}
-
-	all := *o.misfits
-	all.Counts = maps.Clone(all.Counts)
-	for _, f := range added {
-		f.AddMisfitsTo(&all)
+	all, err := o.Misfits(ctx, added)
+	if err != nil {
+		return err
 	}
 	list := o.base.Explain(all).Warnings()
 	if len(list) == 0 {

@@ -85,6 +85,7 @@ func (c *Copier) widen(
 	for i := range files {
 		list[i] = files[i].Added
 	}
+	_ = merge.Review(ctx, table.Table, state, set, list) // Appending does not depend on the old files.
 	after, list, err := c.widenTable(ctx, j, table, state, list, set)
 	if after == nil {
 		return files, set, err
@@ -247,6 +248,9 @@ func (c *columns) outgrown(ctx context.Context, v *valueDecoder, row *datafile.R
 	}
 	if c.next == c.current {
 		return false, nil
+	}
+	if c.set.Auto() { // A new nested field may bring more odd values than the row lacks now.
+		return true, nil
 	}
 	_, _, err := c.next.Split(ctx, c.schemas, &row.Record)
 	return err == nil && c.next.Lacking() < c.current.Lacking(), err

@@ -94,7 +94,12 @@ func (c *Copier) loadTable(ctx context.Context, j *Job) (*Table, *tables.State, 
 		return nil, nil, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))
 	}
 	topic := evolve.TopicSettings{Config: &j.Topic.Config, Version: j.Topic.Version, Limits: c.Settings().JSON}
-	state, err = evolve.Follow(ctx, table.Table, state, topic)
+	if state.Snapshot() == 0 { // Later, this rewrites manifests, which copying must not wait for.
+		state, err = evolve.ApplyPrefix(ctx, table.Table, state, topic)
+	}
+	if err == nil {
+		state, err = evolve.Follow(ctx, table.Table, state, topic)
+	}
 	if err != nil {
 		return nil, nil, c.failed(ctx, "table", err)
 	}

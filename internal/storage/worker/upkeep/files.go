@@ -94,6 +94,7 @@ func (m *Maintainer) maintainFiles(
 	settings.Merge.Typed = job.Topic.Config.RemoteTypedColumns || s.HasTypedColumns()
 	settings.Merge.Declared = job.Topic.Config.DeclaredColumns()
 	settings.Merge.Format = typedcolumns.Format(job.Topic.Config.ColumnFormat())
+	settings.Merge.Reviews = job.allCopied(s)
 	settings.Merge.DropValues = m.dropsValues(s, job.Topic)
 	settings.Merge.Cluster = clusterRules(job, s, settings)
 	if c := &job.Topic.Config; c.Delete && c.RetentionBytes >= 0 { // retention removes whole files
@@ -135,6 +136,13 @@ func (m *Maintainer) maintainFiles(
 		return "reclaim", err
 	}
 	return "sweep", m.sweep(ctx, table, fence, settings, topic, job.Topic)
+}
+
+// allCopied reports whether the table has all records of the topic.
+func (j *Job) allCopied(s *tables.State) bool {
+	return !slices.ContainsFunc(j.Partitions, func(p Partition) bool {
+		return p.End() > max(s.Ends[p.Ref.Partition], p.Status.LogStart)
+	})
 }
 
 // followTopic applies a topic's settings to its table's columns. A subject costs a command to Redis, so idle tables

@@ -1,0 +1,338 @@
+package autotype
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
+	"github.com/korvet-io/korvet/internal/util/jsonscan"
+)
+
+// Problem says why a value does not suit its place in a column.
+type Problem uint8
+
+// The problems. With the first four, the cell lacks the value.
+const (
+	Outgrown Problem = iota // the column needs a field or a wider type, which Rules.Fit gives it within the limits
+	Odd                     // the value is of another family
+	Blank                   // the value is text that stands for a missing one
+	Invalid                 // no column holds the value, as with NaN
+	AsText                  // text holds the value, although its family has a type of its own
+)
+
+// Remark describes a value that does not suit its place.
+type Remark struct {
+	Problem Problem
+	Family  Family // of a value that is AsText
+	Field   int    // the id of the column or the nested field
+	JSON    []byte
+}
+
+// Plan is a column's type, prepared for reading. It is never modified.
+type Plan struct {
+	column  *datafile.Column
+	fields  []Plan
+	leaves  int
+	member  string         // the name under which most objects have the field
+	exact   map[string]int // a struct's fields by the names of their members
+	folded  map[string]int // and the first field for each name in lower case
+	general *decode.Type   // reads the types that have no rule here
+}
+
+// NewPlan prepares a column, which must not be modified afterwards.
+func NewPlan(c *datafile.Column) *Plan {
+	p := &Plan{column: c, leaves: c.Leaves(), member: memberNames(c)[0]}
+	for i := range c.Fields {
+		p.fields = append(p.fields, *NewPlan(&c.Fields[i]))
+	}
+	if c.Kind == datafile.Struct {
+		p.exact, p.folded = indexFields(c.Fields)
+	}
+	if !isInferred(c) {
+		p.general = decode.ColumnType(c)
+	}
+	return p
+}
+
+// isInferred reports whether values can give a column its type. The other types come from schemas. Wide integers are
+// both.
+func isInferred(c *datafile.Column) bool {
+	switch c.Kind {
+	case datafile.Int, datafile.Float, datafile.Binary, datafile.UUID, datafile.Decimal:
+		return false
+	case datafile.Map:
+		return c.Fields[0].Kind == datafile.String
+	}
+	return true
+}
+
+// memberNames returns the names under which objects have a struct's field.
+func memberNames(c *datafile.Column) []string {
+	if c.Aliases != nil {
+		return c.Aliases
+	}
+	return []string{c.Name}
+}
+
+// Fold returns the same text for names that differ only in case.
+func Fold(name string) string { return strings.ToLower(name) }
+
+func indexFields(fields []datafile.Column) (exact, folded map[string]int) {
+	exact, folded = map[string]int{}, map[string]int{}
+	for i := len(fields) - 1; i >= 0; i-- {
+		for _, name := range memberNames(&fields[i]) {
+			exact[name] = i
+			folded[Fold(name)] = i
+		}
+	}
+	return exact, folded
+}
+
+// Reader fills cells from JSON. It is not safe for concurrent use.
+type Reader struct {
+	Arena *decode.Arena
+	// Remarks are those of the last Read. Beyond MaxRemarks, it keeps only the first value that has Outgrown the column.
+	Remarks []Remark
+
+	json      []byte
+	outgrown  bool
+	respelled []member // a stack, since objects are nested
+}
+
+// MaxRemarks bounds the remarks on one value.
+const MaxRemarks = 4096
+
+// member is a member of an object whose name no field has in that spelling.
+type member struct {
+	name    []byte
+	at, end int
+}
+
+// Read fills a cell from a valid JSON value. The cell aliases the value and the arena. A cell that lacks its value is
+// Lost.
+func (r *Reader) Read(p *Plan, raw []byte, cell *datafile.Cell) {
+	r.Remarks = r.Remarks[:0]
+	r.json = raw
+	r.outgrown = false
+	*cell = datafile.Cell{}
+	r.read(p, 0, cell)
+}
+
+func (r *Reader) remark(problem Problem, family Family, p *Plan, raw []byte) {
+	firstOutgrown := problem == Outgrown && !r.outgrown
+	if len(r.Remarks) < MaxRemarks || firstOutgrown {
+		r.Remarks = append(r.Remarks, Remark{problem, family, p.column.ID, raw})
+	}
+	r.outgrown = r.outgrown || firstOutgrown
+}
+
+func (r *Reader) lose(problem Problem, p *Plan, raw []byte, cell *datafile.Cell) {
+	*cell = datafile.Cell{Lost: true}
+	r.remark(problem, Texts, p, raw)
+}
+
+// read fills a cell from the value that begins at a position, and returns the position after it. Null leaves the cell
+// as it is.
+func (r *Reader) read(p *Plan, at int, cell *datafile.Cell) (end int) {
+	first, kind := r.json[at], p.column.Kind
+	switch {
+	case first == 'n':
+		return at + len("null")
+	case first == '{' && kind == datafile.Struct:
+		return r.readStruct(p, at, cell)
+	case first == '{' && kind == datafile.Map && p.general == nil:
+		return r.readMap(p, at, cell)
+	case first == '[' && kind == datafile.List:
+		return r.readList(p, at, cell)
+	}
+
+	_, end, plain := jsonscan.MemberValue(r.json, at)
+	raw := r.json[at:end]
+	if first == '{' || first == '[' {
+		r.putNested(p, raw, cell)
+		return end
+	}
+
+	var v scalar
+	if plain {
+		v.parseString(raw[1 : len(raw)-1])
+	} else {
+		v.parse(raw)
+	}
+	r.putScalar(p, &v, raw, cell)
+	return end
+}
+
+// putNested fills a cell from an object or an array, where the column is neither of its kinds.
+func (r *Reader) putNested(p *Plan, raw []byte, cell *datafile.Cell) {
+	family := Objects
+	if raw[0] == '[' {
+		family = Arrays
+	}
+
+	switch {
+	case p.general != nil:
+		r.putGeneral(p, raw, cell)
+	case p.column.Kind != datafile.String:
+		r.lose(Odd, p, raw, cell)
+	case p.column.Undecided:
+		r.lose(Outgrown, p, raw, cell)
+	case !utf8.Valid(raw):
+		r.lose(Invalid, p, raw, cell)
+	default:
+		*cell = datafile.Cell{Valid: true, Bytes: raw}
+		r.remark(AsText, family, p, raw)
+	}
+}
+
+func (r *Reader) putGeneral(p *Plan, raw []byte, cell *datafile.Cell) {
+	r.Arena.ReadJSON(p.general, raw, cell)
+	if !cell.Valid {
+		r.lose(Odd, p, raw, cell)
+	}
+}
+
+func (r *Reader) putScalar(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) {
+	c := p.column
+	switch {
+	case v.invalid:
+		r.lose(Invalid, p, raw, cell)
+	case c.Kind == datafile.String:
+		r.putText(p, v, raw, cell)
+	case v.family == familyOf(c.Kind):
+		r.putRelated(p, v, raw, cell)
+	case v.blank():
+		r.lose(Blank, p, raw, cell)
+	case p.general != nil && !isWideInteger(c): // A schema's type also takes its values in quotes.
+		r.putGeneral(p, raw, cell)
+	default:
+		r.lose(Odd, p, raw, cell)
+	}
+}
+
+func (r *Reader) putText(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) {
+	if p.column.Undecided && !v.blank() {
+		r.lose(Outgrown, p, raw, cell)
+		return
+	}
+
+	*cell = datafile.Cell{Valid: true, Bytes: v.text}
+	// A number counts only if it suits the widest column of numbers. Rules.Review would otherwise turn the text into
+	// numbers, and then back.
+	if v.family != Texts && (v.family != Numbers || v.isDouble) {
+		r.remark(AsText, v.family, p, raw)
+	}
+}
+
+// putRelated fills a cell from a value of the column's family.
+func (r *Reader) putRelated(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) {
+	if n := v.needs(); n != 0 && n.widens(p.column) {
+		r.lose(Outgrown, p, raw, cell)
+		return
+	}
+
+	switch kind := p.column.Kind; {
+	case p.general != nil:
+		r.putGeneral(p, raw, cell)
+	case kind == datafile.Double && !v.isDouble:
+		r.lose(Odd, p, raw, cell)
+	case kind == datafile.Date:
+		*cell = datafile.Cell{Valid: true, Int: v.int / microsPerDay}
+	default:
+		*cell = datafile.Cell{Valid: true, Int: v.int, Float: v.float, Inexact: v.inexact}
+	}
+}
+
+func (r *Reader) readStruct(p *Plan, at int, cell *datafile.Cell) (end int) {
+	items, ok := r.Arena.Take(len(p.fields))
+	if !ok {
+		return r.skip(at)
+	}
+	*cell = datafile.Cell{Valid: true, Items: items}
+
+	outer := len(r.respelled)
+	next := 0 // Most objects repeat the order of the fields, which saves looking their names up.
+	end = jsonscan.WalkObject(r.json, at, func(name []byte, at int) int {
+		if next == len(p.fields) || p.fields[next].member != string(name) {
+			i, known := p.exact[string(name)]
+			if !known {
+				end := r.skip(at)
+				r.respelled = append(r.respelled, member{name, at, end})
+				return end
+			}
+			next = i
+		}
+		next++
+		return r.read(&p.fields[next-1], at, &items[next-1])
+	})
+
+	for i := outer; i < len(r.respelled); i++ {
+		r.putRespelled(p, r.respelled[i], items)
+	}
+	r.respelled = r.respelled[:outer]
+	return end
+}
+
+// putRespelled fills the field that has a member's name in another case. If the object has filled that field already,
+// the member needs one of its own.
+func (r *Reader) putRespelled(p *Plan, m member, items []datafile.Cell) {
+	raw := r.json[m.at:m.end]
+	i, known := p.folded[Fold(string(m.name))]
+	switch {
+	case jsonscan.IsNull(raw):
+	case m.name == nil:
+		r.remark(Invalid, Texts, p, raw)
+	case !known || items[i].Valid || items[i].Lost:
+		r.remark(Outgrown, Texts, p, raw)
+	default:
+		r.read(&p.fields[i], m.at, &items[i])
+	}
+}
+
+func (r *Reader) readList(p *Plan, at int, cell *datafile.Cell) (end int) {
+	*cell = datafile.Cell{Valid: true}
+	return jsonscan.WalkArray(r.json, at, func(at int) int {
+		entry, ok := r.addEntry(p, cell)
+		if !ok {
+			return r.skip(at)
+		}
+		return r.read(&p.fields[0], at, &entry[0])
+	})
+}
+
+func (r *Reader) readMap(p *Plan, at int, cell *datafile.Cell) (end int) {
+	*cell = datafile.Cell{Valid: true}
+	end = jsonscan.WalkObject(r.json, at, func(name []byte, at int) int {
+		if name == nil {
+			r.remark(Invalid, Texts, p, nil)
+			return r.skip(at)
+		}
+
+		entry, ok := r.addEntry(p, cell)
+		if !ok {
+			return r.skip(at)
+		}
+		entry[0] = datafile.Cell{Valid: true, Bytes: name}
+		end := r.read(&p.fields[1], at, &entry[1])
+		if p.fields[1].column.Undecided && entry[1].Valid { // Even blank text tells a struct from a map.
+			r.remark(Outgrown, Texts, p, r.json[at:end])
+		}
+		return end
+	})
+
+	decode.UniqueKeys(cell)
+	return end
+}
+
+// addEntry extends a list or a map. In a data file, an entry takes up a value in each of its primitive fields, even if
+// it is null, so the arena is charged for them all.
+func (r *Reader) addEntry(p *Plan, cell *datafile.Cell) ([]datafile.Cell, bool) {
+	r.Arena.Spend(p.leaves - len(p.fields))
+	return r.Arena.Extend(cell, len(p.fields))
+}
+
+func (r *Reader) skip(at int) (end int) {
+	_, end, _ = jsonscan.MemberValue(r.json, at)
+	return end
+}

@@ -1,0 +1,70 @@
+package autotype
+
+import (
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
+)
+
+// Counts describes the values that a table's records have had for one column or nested field.
+type Counts struct {
+	Held   int64           // the cells that are not null
+	Odd    int64           // the values that are null because they are of another family
+	AsText [Families]int64 // those of the held values that have a type of their own, although the field is text
+}
+
+// Main returns the family that has the most values AsText.
+func (c *Counts) Main() Family { return Family(slices.Index(c.AsText[:], slices.Max(c.AsText[:]))) }
+
+// Review returns the column in which each field with many odd values is text. If narrows is set, each text field with
+// few values outside one family gets that family's type. It reports whether it has changed anything, which always
+// replaces the column.
+//
+// A field leaves text only at half the share of odd values at which it became text, so that it does not go back and forth.
+func (r *Rules) Review(c datafile.Column, counts func(id int) Counts, narrows bool) (datafile.Column, bool) {
+	r.change = Unchanged
+	v := review{r, counts, narrows}
+	c = v.field(c, 0)
+	return c, r.change != Unchanged
+}
+
+type review struct {
+	*Rules
+	counts  func(id int) Counts
+	narrows bool
+}
+
+func (v review) field(c datafile.Column, depth int) datafile.Column {
+	n := v.counts(c.ID)
+	if n.Odd > 0 && !rare(n.Odd, n.Held+n.Odd) {
+		v.Leaves += c.Leaves() - 1
+		return v.replace(c, text(""))
+	}
+	if c.Kind == datafile.String {
+		return v.text(c, &n, depth)
+	}
+
+	c.Fields = slices.Clone(c.Fields)
+	for i := range c.Fields {
+		c.Fields[i] = v.field(c.Fields[i], depth+1)
+	}
+	return c
+}
+
+func (v review) text(c datafile.Column, n *Counts, depth int) datafile.Column {
+	family := n.Main()
+	others := n.Held - n.AsText[family]
+	fewOthers := others <= 0 || (others == 1 && rare(1, n.Held)) || rare(2*others, n.Held)
+	if !v.narrows || family == Texts || !fewOthers {
+		return c
+	}
+
+	narrow := family.narrowest("")
+	noRoom := narrow.Kind.Nested() && (depth >= decode.MaxNesting || v.Leaves <= 0)
+	if noRoom {
+		return c
+	}
+	v.Leaves -= narrow.Leaves() - 1
+	return v.replace(c, narrow)
+}

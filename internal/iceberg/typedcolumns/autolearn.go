@@ -1,0 +1,227 @@
+package typedcolumns
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+)
+
+// learnAuto is learnObjects for an auto table.
+func (s *Set) learnAuto(objects iter.Seq2[Source, *part]) bool {
+	var samples [sources]autotype.Sample
+	for source, p := range objects {
+		s.addToSample(&samples[source], source, p.object)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.version
+	for source := range sources {
+		for _, m := range samples[source].Members() {
+			if len(s.ranks) < 2*s.limits.Columns {
+				s.rank(field{source, m.Name})
+			}
+		}
+		for _, a := range s.adaptations(source, &samples[source]) {
+			s.adapt(a)
+		}
+	}
+	return s.version > before
+}
+
+// mustAdapt reports whether an object of plain JSON would change the columns of an auto table.
+func (s *Set) mustAdapt(source Source, object []byte) bool {
+	var sample autotype.Sample
+	s.addToSample(&sample, source, object)
+
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.adaptations(source, &sample)) > 0
+}
+
+// addToSample adds the members of an object that have a column, or may get one.
+func (s *Set) addToSample(sample *autotype.Sample, source Source, object []byte) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	sample.Add(object, func(name []byte) bool {
+		mayBeAdded := s.canAddColumn(len(name)) && len(sample.Members()) < 2*s.limits.Columns
+		return mayBeAdded || s.known[field{source, autotype.Fold(string(name))}]
+	})
+}
+
+// adaptation is the change of one field's column.
+type adaptation struct {
+	field  field
+	column datafile.Column // its new type
+	change autotype.Change // of the column that it has; Unchanged if it has none
+	isNull bool            // it has no column, and no values yet
+	splits *field          // the field whose column has held its values so far, or nil
+}
+
+// adaptations lists the changes that make the columns of a source hold a sample. The caller holds s.mu.
+func (s *Set) adaptations(source Source, sample *autotype.Sample) (list []adaptation) {
+	if len(sample.Members()) == 0 {
+		return nil
+	}
+
+	targets := s.objectTargets(source)
+	names := make([]datafile.Column, len(targets))
+	for i, c := range targets {
+		names[i] = datafile.Column{Name: c.Field, Aliases: c.Aliases}
+	}
+
+	rules := s.rules()
+	room := s.limits.Columns - len(s.fields)
+	roomForEmpty := room - s.empties()
+	adds, _ := s.format.adds(source)
+	for _, g := range autotype.GroupMembers(names, sample.Members()) {
+		a := adaptation{field: field{source, g.Name}}
+		var needed bool
+		switch {
+		case g.Field >= 0 && targets[g.Field].Auto():
+			a.field = targets[g.Field].key()
+			a.column, a.change = rules.Fit(targets[g.Field].Column, g.Shape)
+			needed = a.change != autotype.Unchanged
+		case g.Field >= 0 || !adds || room <= 0 || !s.canAddColumn(len(g.Name)):
+		case g.IsNull():
+			a.isNull = true
+			needed = roomForEmpty > 0 && !s.known[field{source, autotype.Fold(g.Name)}]
+			if needed {
+				roomForEmpty--
+			}
+		default:
+			a.column, needed = rules.Create("", g.Shape)
+			room--
+			if g.Splits >= 0 {
+				a.splits = new(targets[g.Splits].key())
+			}
+		}
+
+		if needed {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// objectTargets returns the targets of the fields of a source's objects, ordered by field. A member whose name differs in
+// case from several fields fills the first, so the order must not depend on ids, which replacements change.
+func (s *Set) objectTargets(source Source) (targets []*Column) {
+	for f := range s.fields {
+		if c := s.target(f); c != nil && f.source == source && f.name != "" {
+			targets = append(targets, c)
+		}
+	}
+	slices.SortFunc(targets, func(a, b *Column) int { return strings.Compare(a.Field, b.Field) })
+	return targets
+}
+
+func (s *Set) rules() *autotype.Rules {
+	name := func(siblings []datafile.Column, member string) string { return fieldName(siblings, ownName(member)) }
+	return &autotype.Rules{Leaves: s.freeLeaves(), NameBytes: s.limits.NameBytes, Name: name}
+}
+
+// adapt carries out an adaptation. The caller holds s.mu.
+func (s *Set) adapt(a adaptation) {
+	c := Column{Field: a.field.name, Source: a.field.source}
+	target := s.target(a.field)
+	if target != nil {
+		c = *target
+	}
+	if a.isNull {
+		a.column = datafile.Column{Kind: datafile.String}
+		c.Role = Empty
+	}
+	c.setType(a.column)
+
+	switch {
+	case a.change == autotype.InPlace:
+		s.changeInPlace(target, c)
+	case a.change == autotype.Replaced:
+		c.origin = widened
+		s.replace(c)
+	case a.splits != nil: // Earlier rows have this field's values in the other column.
+		other := *s.target(*a.splits)
+		other.origin = max(other.origin, widened)
+		s.replace(other)
+		s.replace(c)
+	default:
+		c.Name = s.plainName(a.field)
+		s.add(c)
+	}
+}
+
+// A field that has only been null gets an Empty column, so that queries can name it. No file has that column, so the
+// first value can replace it with one of any type, without a backfill.
+
+func (s *Set) empties() (n int) {
+	for i := range s.list {
+		if s.list[i].Role == Empty {
+			n++
+		}
+	}
+	return n
+}
+
+// dropEmpty removes a field's Empty column, in any spelling, and frees its name.
+func (s *Set) dropEmpty(f field) {
+	isOfField := func(c Column) bool {
+		return c.Role == Empty && c.Source == f.source && autotype.Fold(c.Field) == autotype.Fold(f.name)
+	}
+	i := slices.IndexFunc(s.list, isOfField)
+	if i < 0 {
+		return
+	}
+
+	delete(s.names, strings.ToLower(s.list[i].Name))
+	kept := slices.Delete(s.list, i, i+1)
+	s.list = nil
+	clear(s.fields)
+	for _, c := range kept {
+		s.insert(c)
+	}
+}
+
+// Review turns the fields of an auto table into text, or back, as the counts of all its records call for. It reports
+// whether it changed any. The counts must come from files that have all of the set's targets.
+func (s *Set) Review(m *Misfits) bool {
+	if !s.Auto() {
+		return false
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.version
+	rules := s.rules()
+	for _, c := range slices.Clone(s.list) {
+		target := s.target(c.key())
+		if !c.Auto() || target == nil || target.ID != c.ID {
+			continue
+		}
+
+		// A schema would turn its field into text again.
+		reviewed, changed := rules.Review(c.Column, m.CountsOf, !c.FromSchema())
+		if changed {
+			s.adapt(adaptation{field: c.key(), column: reviewed, change: autotype.Replaced})
+		}
+	}
+	return s.version > before
+}
+
+// withFieldNames returns declared types under the spellings that their fields' columns have.
+func (s *Set) withFieldNames(types map[string]string, source Source) map[string]string {
+	respelled := map[string]string{}
+	targets := s.objectTargets(source)
+	for name, typeName := range types {
+		isSimilar := func(c *Column) bool { return autotype.Fold(c.Field) == autotype.Fold(name) && types[c.Field] == "" }
+		i := slices.IndexFunc(targets, isSimilar)
+		if i >= 0 && s.target(field{source, name}) == nil {
+			name = targets[i].Field
+		}
+		respelled[name] = max(respelled[name], typeName)
+	}
+	return respelled
+}

@@ -1,0 +1,148 @@
+package typedcolumns
+
+import (
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/util/jsonscan"
+)
+
+// autoShredder is what a Shredder needs for the plain JSON of an auto table.
+type autoShredder struct {
+	on      bool
+	hasRoom bool             // the set would add an Empty column
+	plans   []*autotype.Plan // by column; nil unless it is Auto
+	reader  autotype.Reader
+
+	// folded has the columns that a member fills if none has its exact name, by that name in lower case. The entry is nil
+	// for a field whose column is Empty.
+	folded [sources]map[string]*fieldColumns
+	// deferred are the members of the current object that have no column under their exact names.
+	deferred []rawMember
+}
+
+type rawMember struct{ name, raw []byte }
+
+// indexAuto prepares the shredder for the columns of an auto table, including those that files lack.
+func (s *Shredder) indexAuto(all []Column) {
+	a := &s.auto
+	a.on = true
+	for i := range s.columns {
+		if c := &s.columns[i]; c.Auto() {
+			a.plans[i] = autotype.NewPlan(&c.Column)
+		}
+	}
+
+	for source := range sources {
+		a.folded[source] = map[string]*fieldColumns{}
+	}
+	for _, c := range all {
+		if c.Role == Empty {
+			a.folded[c.Source][autotype.Fold(c.Field)] = nil
+		}
+	}
+	for source, objects := range s.objects {
+		for name, f := range objects {
+			other := a.folded[source][autotype.Fold(name)]
+			if len(f.all) > 0 && (other == nil || s.columns[f.target].Field < s.columns[other.target].Field) {
+				a.folded[source][autotype.Fold(name)] = f
+			}
+		}
+	}
+}
+
+// putDeferred fills the columns that have the deferred members' names in another case. If the object has filled such a
+// column already, the member needs one of its own. The results are those of putObject.
+func (s *Shredder) putDeferred(source Source, adds bool) (unfit int, fits bool) {
+	fits = true
+	for _, m := range s.auto.deferred {
+		f, known := s.auto.folded[source][autotype.Fold(string(m.name))]
+		if jsonscan.IsNull(m.raw) {
+			getsEmptyColumn := !known && adds && s.auto.hasRoom
+			fits = fits && !getsEmptyColumn
+			continue
+		}
+
+		if f != nil && (s.cells[f.target].Valid || s.cells[f.target].Lost) {
+			f = nil
+		}
+		if held, fixed := s.putMember(f, m.raw, adds); !held {
+			getsNoColumn := f == nil && !adds
+			fits = fits && (fixed || getsNoColumn)
+			unfit++
+		}
+	}
+	return unfit, fits
+}
+
+// putAuto fills the cell of an Auto column. The shredder's reader then has the remarks.
+func (s *Shredder) putAuto(position int, raw []byte) {
+	s.auto.reader.Arena = &s.converter.arena
+	s.auto.reader.Read(s.auto.plans[position], raw, &s.cells[position])
+}
+
+var (
+	problemCauses = [...]Cause{
+		autotype.Outgrown: NoColumn, autotype.Odd: Odd, autotype.Blank: Missing, autotype.Invalid: Unconverted,
+	}
+	textCauses = [autotype.Families]Cause{
+		autotype.Booleans: BooleanAsText, autotype.Numbers: NumberAsText, autotype.LocalTimes: LocalTimeAsText,
+		autotype.ZonedTimes: ZonedTimeAsText, autotype.Objects: ObjectAsText, autotype.Arrays: ArrayAsText,
+	}
+)
+
+// noteRemarks notes the misfits of a value that an Auto column has read. The results are those of putMember.
+func (s *Shredder) noteRemarks(remarks []autotype.Remark) (held, fixed bool) {
+	held, fixed = true, true
+	for _, r := range remarks {
+		if r.Problem == autotype.AsText {
+			s.note(textCauses[r.Family], r.Field, r.JSON)
+			continue
+		}
+
+		s.note(problemCauses[r.Problem], r.Field, r.JSON)
+		held = false
+		fixed = fixed && r.Problem != autotype.Outgrown
+	}
+	return held, fixed
+}
+
+// countHeld adds the last record's cells to the counts of an auto table's file.
+func (s *Shredder) countHeld(m *Misfits) {
+	for i, plan := range s.auto.plans {
+		if plan != nil && s.cells[i].Valid {
+			m.countCell(&s.columns[i].Column, &s.cells[i])
+		}
+	}
+}
+
+// countCell counts a cell that is not null, and those nested in it.
+func (m *Misfits) countCell(c *datafile.Column, cell *datafile.Cell) {
+	m.CountHeld(c.ID, 1)
+	for items := cell.Items; len(items) > 0 && len(c.Fields) > 0; items = items[len(c.Fields):] {
+		for i := range c.Fields {
+			if items[i].Valid {
+				m.countCell(&c.Fields[i], &items[i])
+			}
+		}
+	}
+}
+
+// CountHeld adds n values that a field of an auto table holds.
+func (m *Misfits) CountHeld(id int, n int64) {
+	if id >= len(m.Held) {
+		m.Held = append(m.Held, make([]int64, id+1-len(m.Held))...)
+	}
+	m.Held[id] += n
+}
+
+// CountsOf returns the counts of a column of an auto table, or of a field nested in it.
+func (m *Misfits) CountsOf(id int) (c autotype.Counts) {
+	if id < len(m.Held) {
+		c.Held = m.Held[id]
+	}
+	c.Odd = m.Counts[Misfit{Odd, id}]
+	for family := autotype.Texts + 1; family < autotype.Families; family++ {
+		c.AsText[family] = m.Counts[Misfit{textCauses[family], id}]
+	}
+	return c
+}

@@ -51,14 +51,23 @@ func (w *world) nestedEngines() []*engine {
 
 // withoutEmpty drops empty lists, maps and structs from an object.
 func withoutEmpty(v any) any {
+	if list, ok := v.([]any); ok {
+		list = slices.Clone(list)
+		for i := range list {
+			list[i] = withoutEmpty(list[i])
+		}
+		return list
+	}
+
 	row, ok := v.(object)
 	if !ok {
 		return v
 	}
 	row = maps.Clone(row)
-	maps.DeleteFunc(row, func(_ string, v any) bool {
-		return slices.Contains([]string{"[]", "map[]"}, fmt.Sprint(withoutEmpty(v)))
-	})
+	for name, v := range row {
+		row[name] = withoutEmpty(v)
+	}
+	maps.DeleteFunc(row, func(_ string, v any) bool { return slices.Contains([]string{"[]", "map[]"}, fmt.Sprint(v)) })
 	return row
 }
 

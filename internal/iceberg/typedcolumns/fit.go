@@ -42,7 +42,7 @@ func (s *Shredder) Learn(ctx context.Context, schemas schema.Source, records ite
 }
 
 func (s *Shredder) learnsJSON(source Source, p *part) bool {
-	return s.follows[source].plain && p.object != nil && !s.format.prefersSchema(p)
+	return s.follows[source].plain && s.readsJSON(p) && !s.format.prefersSchema(p)
 }
 
 // MustLearn reports whether the plain JSON of the last Split needs a change of the set. The caller should then pass the

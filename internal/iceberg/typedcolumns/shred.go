@@ -195,7 +195,7 @@ func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	fits = true
 	var hasColumns, counted bool
 
-	if p.object != nil && s.objects[source] != nil {
+	if s.readsJSON(p) && s.objects[source] != nil {
 		noted := len(s.misfits)
 		n, objectFits, valid := s.putObject(source, p.object, plain)
 		hasColumns = valid && (plain || len(s.objects[source]) > 0)
@@ -231,6 +231,10 @@ func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	}
 	return fits
 }
+
+// readsJSON reports whether a part fills columns as plain JSON. In an auto table, one that has a schema does not, or it
+// would fill a column only if other records had added that before.
+func (s *Shredder) readsJSON(p *part) bool { return p.object != nil && (p.Type == nil || !s.auto.on) }
 
 // putDecoded fills the cells of a value that has a schema, and returns how many of its values they lack. It
 // returns false if the value as a whole is lost.

@@ -1,0 +1,32 @@
+package typedcolumns
+
+import (
+	"context"
+	"iter"
+
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/schema"
+)
+
+// Settled returns the columns that a table with just these records ends up with, once its backfills are done. It changes
+// the set, and fails only if the registry cannot be read.
+func (s *Set) Settled(ctx context.Context, schemas schema.Source, records iter.Seq2[int32, *record.Record]) (*Set, error) {
+	for {
+		if _, err := s.Fit(ctx, schemas, records); err != nil {
+			return nil, err
+		}
+		s = s.Promoted().Pruned(func(int) bool { return false })
+
+		var tally Tally
+		shredder := s.Shredder()
+		for _, r := range records {
+			if _, _, err := shredder.Split(ctx, schemas, r); err != nil {
+				return nil, err
+			}
+			shredder.Count(&tally)
+		}
+		if !s.Review(&tally.Misfits) {
+			return s, nil
+		}
+	}
+}

@@ -25,13 +25,13 @@ type tablesFlags struct {
 
 func newTables(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "tables list|describe|misfits|verify|repair|erase|move",
+		Use:     "tables list|describe|misfits|convert|verify|repair|erase|move",
 		Aliases: []string{"table"},
-		Short:   "List, describe, verify, repair, rewrite and move Iceberg tables, and erase deleted rows",
+		Short:   "List, describe, convert, verify, repair, rewrite and move Iceberg tables, and erase deleted rows",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesMisfits(e),
+	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesMisfits(e), newTablesConvert(e),
 		newTablesVerify(e), newTablesRepair(e), newTablesRewrite(e), newTablesErase(e), newTablesMove(e))
 	return cmd
 }

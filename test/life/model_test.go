@@ -61,12 +61,13 @@ func (r *record) timestamp() int64 { return 1_700_000_000_000 + r.n }
 // key stands for the customer without naming them, because tombstones keep their keys after an erasure.
 func (r *record) key() string { return "key" + strings.TrimPrefix(r.customer, "customer") }
 
-// value has a field that is named like one of Kafka's columns, so that the column prefix matters.
+// value has a field that is named like one of Kafka's columns, so that the column prefix matters. It also has an object,
+// which is a struct in an auto table.
 func (r *record) value() []byte {
 	if r.tombstone {
 		return nil
 	}
-	return fmt.Appendf(nil, `{"n":%d,"customer":%q,"timestamp":%d}`, r.n, r.customer, -r.n)
+	return fmt.Appendf(nil, `{"n":%d,"customer":%q,"timestamp":%d,"visit":{"n":%[1]d,"on":"2026-01-31"}}`, r.n, r.customer, -r.n)
 }
 
 func (t *topic) compacted() bool { return t.policy != "delete" }

@@ -35,6 +35,7 @@ var actions = []action{
 	{name: "add a partition", weight: 2, topics: allTopics, run: (*world).addPartition, mayRush: true},
 	{name: "change the column prefix", weight: 3, topics: allTopics, run: (*world).changePrefix, mayRush: true},
 	{name: "declare a column's type", weight: 2, topics: allTopics, run: (*world).declareType},
+	{name: "convert to an auto table", weight: 2, topics: allTopics, run: (*world).convert},
 	{name: "turn compaction on or off", weight: 2, topics: compactedTopics, run: (*world).toggleCompaction},
 	{name: "turn the tier off", weight: 1, topics: allTopics, run: (*world).endTiering},
 	{name: "re-create the topic", weight: 2, topics: allTopics, run: (*world).recreate, mayRush: true},

@@ -1,8 +1,10 @@
 package life
 
 import (
+	"cmp"
 	"encoding/json"
 	"math/rand/v2"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -61,7 +63,8 @@ func (w *world) create(name string, r *rand.Rand) {
 		iceberg + "target.lag.ms=2000", "local.retention.ms=" + pick(r, "1", "3000", "-2"),
 		"storage.compression.type=" + pick(r, "none", "none", "lz4", "zstd"),
 	}
-	w.topics(append([]string{"create", name, "--table", "json", "--partitions", strconv.Itoa(len(t.partitions))}, configFlags(settings)...)...)
+	kind := pick(r, "json", "json", "auto")
+	w.topics(append([]string{"create", name, "--table", kind, "--partitions", strconv.Itoa(len(t.partitions))}, configFlags(settings)...)...)
 	w.model[name] = t
 	w.awaitEverywhere(t)
 }
@@ -151,6 +154,29 @@ func (w *world) declareType(t *topic, r *rand.Rand) {
 		return nil
 	})
 }
+
+// convert makes a table an auto table, unless it is one. Every row with a value must then have the nested fields.
+func (w *world) convert(t *topic, _ *rand.Rand) {
+	w.ensureTiered(t)
+	w.currentTable(t)
+	_, err := w.run(nil, "tables", "convert", t.name, "-b", w.contact.Addr)
+	must(w.t, err)
+
+	t.prefix = cmp.Or(t.prefix, "_kafka_")
+	w.alter(t, iceberg+"column.prefix="+t.prefix) // An auto table without a prefix has kept that.
+
+	query := `SELECT count(n), count(*) FILTER (visit.n = n::BIGINT AND typeof(visit."on") = 'DATE') FROM ` + t.name
+	w.await("the nested fields of "+t.name, func() error {
+		out, err := w.run(w.duckDB, "sql", "--csv", query, "-b", w.contact.Addr, "--catalog", w.contact.URL(""))
+		counts := lastCounts.FindStringSubmatch(out)
+		if err != nil || counts == nil || counts[1] != counts[2] {
+			return pending("the query gives %s", out)
+		}
+		return nil
+	})
+}
+
+var lastCounts = regexp.MustCompile(`(?m)^(\d+),(\d+)$`)
 
 func (w *world) toggleCompaction(t *topic, _ *rand.Rand) {
 	w.ensureTiered(t)

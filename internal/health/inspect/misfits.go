@@ -60,8 +60,9 @@ func misfitReasons() (names []string) {
 		reason, _ := notices.Explain(cause)
 		names = append(names, reason)
 	}
-	for _, e := range explanations[typedcolumns.NotJSON:] {
-		names = append(names, e.reason)
+	for r := typedcolumns.NotJSON; r < typedcolumns.Reasons; r++ {
+		reason, _, _ := notices.ExplainUnfilled(r)
+		names = append(names, reason)
 	}
 	return slices.Compact(names)
 }

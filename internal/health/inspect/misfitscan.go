@@ -91,8 +91,9 @@ func (m *misfitScan) isClean(f *manifest.File) bool {
 			return false
 		}
 	}
-	for reason, n := range f.Unfilled() {
-		if n > 0 && m.query.wants(explanations[reason].reason) {
+	for r, n := range f.Unfilled() {
+		reason, _, _ := notices.ExplainUnfilled(typedcolumns.Reason(r))
+		if n > 0 && m.query.wants(reason) {
 			return false
 		}
 	}
@@ -134,9 +135,10 @@ func (m *misfitScan) check(ctx context.Context, partition int32, r *datafile.Row
 	}
 
 	at := typedcolumns.Position{Partition: partition, Offset: r.Offset}
-	for _, reason := range m.shredder.Unfilled() {
-		if e := explanations[reason]; m.query.wants(e.reason) {
-			m.found = append(m.found, Misfit{Position: at, Reason: e.reason, Message: e.cause})
+	for _, unfilled := range m.shredder.Unfilled() {
+		reason, cause, _ := notices.ExplainUnfilled(unfilled)
+		if m.query.wants(reason) {
+			m.found = append(m.found, Misfit{Position: at, Reason: reason, Message: cause})
 		}
 	}
 	for _, v := range m.shredder.Misfits() {

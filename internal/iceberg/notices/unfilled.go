@@ -1,0 +1,106 @@
+package notices
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+)
+
+const (
+	valueFormat = "remote.storage.iceberg.value.format"
+	keyFormat   = "remote.storage.iceberg.key.format"
+
+	importSchemas = "import each missing schema under its id, for example with 'korvet migrate'; " +
+		"the rows are then filled. Avro without a schema id can seem to have one, and needs "
+	registerVersion = "register the producer's Avro or Protobuf schema in that subject, or name its message in "
+	validate        = "correct the producer; the topic setting schema.validation can refuse such records"
+)
+
+// unfilledReasons has the words for each reason why a record has no columns.
+var unfilledReasons = [typedcolumns.Reasons]struct{ reason, cause, fix string }{
+	typedcolumns.NotJSON: {
+		"not_json", "the value is not a JSON object",
+		"correct the producer, or set " + valueFormat + "=raw if the topic has no JSON; " +
+			"Avro or Protobuf without a schema id needs the format schema and " + topicconfig.ValueSubject,
+	},
+	typedcolumns.UnreadSchema: {
+		"schema_not_read", "the value names a schema, but the topic expects plain JSON",
+		"set " + valueFormat + "=schema; the rows are then filled",
+	},
+	typedcolumns.NoSchema: {
+		"no_schema", "the value names no schema",
+		"set " + topicconfig.ValueSubject + " for Avro or Protobuf without a schema id, or " +
+			valueFormat + "=json for plain JSON",
+	},
+	typedcolumns.UnknownSchema: {
+		"unknown_schema", "the registry does not have the value's schema", importSchemas + topicconfig.ValueSubject,
+	},
+	typedcolumns.Mismatch: {"mismatch", "the value does not match its schema, or exceeds a limit", validate},
+	typedcolumns.NotChange: {
+		"not_change_event", "the value is not one of Debezium's change events",
+		"run 'korvet topics alter' with --table debezium-flat if the connector flattens its events, " +
+			"and otherwise with --table schema or --table json",
+	},
+	typedcolumns.NoRow: {
+		"no_row", "the change event does not have the row after the change",
+		"have the connector send whole rows; for MongoDB, set capture.mode=change_streams_update_full",
+	},
+	typedcolumns.KeyNoSchema: {
+		"key_no_schema", "the key names no schema",
+		"set " + topicconfig.KeySubject + " for Avro or Protobuf without a schema id, or unset " + keyFormat,
+	},
+	typedcolumns.KeyUnknownSchema: {
+		"key_unknown_schema", "the registry does not have the key's schema", importSchemas + topicconfig.KeySubject,
+	},
+	typedcolumns.KeyMismatch: {"key_mismatch", "the key does not match its schema, or exceeds a limit", validate},
+	typedcolumns.NoVersion: {
+		"no_version", "no version of " + topicconfig.ValueSubject + " reads the value exactly",
+		registerVersion + topicconfig.ValueMessage,
+	},
+	typedcolumns.Ambiguous: {
+		"ambiguous", "the versions or messages of " + topicconfig.ValueSubject + " read the value in different ways",
+		"name those that producers use in " + topicconfig.ValueVersions + " or " + topicconfig.ValueMessage,
+	},
+	typedcolumns.KeyNoVersion: {
+		"key_no_version", "no version of " + topicconfig.KeySubject + " reads the key exactly",
+		registerVersion + topicconfig.KeyMessage,
+	},
+	typedcolumns.KeyAmbiguous: {
+		"key_ambiguous", "the versions or messages of " + topicconfig.KeySubject + " read the key in different ways",
+		"name those that producers use in " + topicconfig.KeyVersions + " or " + topicconfig.KeyMessage,
+	},
+}
+
+// ExplainUnfilled returns the name of a reason why records have no columns, what it means, and its cure.
+func ExplainUnfilled(r typedcolumns.Reason) (reason, cause, fix string) {
+	words := unfilledReasons[r]
+	return words.reason, words.cause, words.fix
+}
+
+// Unfilled is the warning that some records of a topic have no columns.
+func Unfilled(topic string, r typedcolumns.Reason) Notice {
+	reason, cause, fix := ExplainUnfilled(r)
+	lacking := "some records are null in every typed column"
+	if isOfKey(reason) {
+		lacking = "some records have no decoded_key"
+	}
+
+	return Notice{
+		Reason: reason, Warning: true, Message: lacking + ", because " + cause,
+		Fix: fmt.Sprintf("%s; 'korvet tables misfits %s --reason %s' lists the records", fix, topic, reason),
+	}
+}
+
+// UnfilledPart reports whether a notice is one of Unfilled, and if so whether it is about keys instead of values.
+func (n Notice) UnfilledPart() (ofKey, isUnfilled bool) {
+	for _, words := range unfilledReasons {
+		if n.Reason != "" && n.Reason == words.reason {
+			return isOfKey(n.Reason), true
+		}
+	}
+	return false, false
+}
+
+func isOfKey(reason string) bool { return strings.HasPrefix(reason, "key_") }

@@ -51,7 +51,7 @@ func (known avroCompiler) compile(t *schema.AvroType) *avroNode {
 		n.typ.Fields = make([]Field, len(t.Fields))
 		for i, f := range t.Fields {
 			n.children = append(n.children, known.compile(f.Type))
-			n.typ.Fields[i] = Field{Name: f.Name, Aliases: f.Aliases, Type: n.children[i].typ}
+			n.typ.Fields[i] = Field{Name: f.Name, Aliases: f.Aliases, Type: n.children[i].typ, stated: f.Default}
 		}
 	case schema.AvroEnum:
 		known[t] = n

@@ -64,6 +64,7 @@ type connectSchema struct {
 	Name       string          `json:"name"`
 	Field      string          `json:"field"`
 	Parameters map[string]any  `json:"parameters"`
+	Default    json.RawMessage `json:"default"`
 	Fields     []connectSchema `json:"fields"`
 	Items      *connectSchema  `json:"items"`
 	Keys       *connectSchema  `json:"keys"`
@@ -90,7 +91,7 @@ func (s *connectSchema) compile(depth int) *Type {
 		t = mapOf(s.Keys.compile(depth+1), s.Values.compile(depth+1))
 	case "struct":
 		for i := range s.Fields {
-			t.Fields = append(t.Fields, Field{Name: s.Fields[i].Field, Type: s.Fields[i].compile(depth + 1)})
+			t.Fields = append(t.Fields, Field{Name: s.Fields[i].Field, Type: s.Fields[i].compile(depth + 1), stated: s.Fields[i].Default})
 		}
 		t.indexNames()
 		if len(t.byName) < len(t.Fields) { // a name is repeated

@@ -263,7 +263,7 @@ func (c *jsonSchemaCompiler) properties(t *Type, d description) {
 
 	t.Kind = datafile.Struct
 	for _, name := range names {
-		t.Fields = append(t.Fields, Field{Name: name})
+		t.Fields = append(t.Fields, Field{Name: name, stated: statedDefault(direct[name])})
 	}
 	t.indexNames()
 	for i, name := range names {

@@ -46,6 +46,8 @@ type Field struct {
 	Number  int      // of a Protobuf field
 	Tag     string   // recognizes a renamed Protobuf field (see tagOf); empty in Connect's schemas
 	Type    *Type
+
+	stated any // its default, in a form that encodes as JSON; see Default
 }
 
 func primitive(k datafile.Kind) *Type { return &Type{Kind: k} }

@@ -33,16 +33,20 @@ func (s Script) Mentions(name string) bool {
 // NamesColumn reports whether a name occurs where it can mean a column, and not as a type, alias, function or keyword.
 func (s Script) NamesColumn(name string) bool {
 	return s.contains(func(tokens statement, i int) bool {
-		t := tokens[i]
-		before, after := tokens.at(i-1), tokens.at(i+1)
-		switch {
-		case !strings.EqualFold(t.text, name) || before.is(":: as primary"):
-			return false
-		case t.kind == quotedName || before.is("."):
-			return true
-		}
-		return t.kind == word && !t.is(reservedWords) && after.kind != constant && !after.is("( by with without")
+		return strings.EqualFold(tokens[i].text, name) && tokens.namesColumn(i)
 	})
+}
+
+func (s statement) namesColumn(i int) bool {
+	t := s[i]
+	before, after := s.at(i-1), s.at(i+1)
+	switch {
+	case before.is(":: as primary"):
+		return false
+	case t.kind == quotedName || before.is("."):
+		return true
+	}
+	return t.kind == word && !t.is(reservedWords) && after.kind != constant && !after.is("( by with without")
 }
 
 // ReadsAllColumns reports whether a statement reads columns without naming them, as * and a FROM without SELECT do.

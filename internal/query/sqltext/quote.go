@@ -1,12 +1,27 @@
 package sqltext
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
+
+var plainName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
 // Literal returns text as a string constant.
 func Literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 // Identifier returns a name in double quotes.
 func Identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+// Name returns a name as a person would write it, with double quotes only if it needs them.
+func Name(name string) string {
+	const beginExpressions = "all any case false not null select some true and or distinct"
+	lower := strings.ToLower(name)
+	if !plainName.MatchString(name) || hasWord(reservedWords, lower) || hasWord(beginExpressions, lower) {
+		return Identifier(name)
+	}
+	return name
+}
 
 // CatalogAlias returns the name under which DuckDB attaches the catalog of a cluster. It differs from the cluster's
 // namespace, or k.events would be ambiguous.

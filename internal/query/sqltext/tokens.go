@@ -4,7 +4,6 @@ package sqltext
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -31,7 +30,22 @@ func (t token) is(list string) bool {
 	if t.kind != word && t.kind != symbol {
 		return false
 	}
-	return slices.Contains(strings.Fields(list), t.text)
+	return hasWord(list, t.text)
+}
+
+// isName reports whether the token can be a name by itself.
+func (t token) isName() bool {
+	return t.kind == quotedName || (t.kind == word && !t.is(reservedWords) && !t.is("select"))
+}
+
+// hasWord reports whether a list that is separated by spaces has a word.
+func hasWord(list, word string) bool {
+	for entry := range strings.SplitSeq(list, " ") {
+		if entry == word {
+			return true
+		}
+	}
+	return false
 }
 
 // statement has at least one token, and lacks the semicolon.
@@ -48,11 +62,12 @@ func (s statement) at(i int) token {
 type Script struct {
 	source     string
 	statements []statement
+	analysis   *analysis
 }
 
 // Read accepts any text.
 func Read(source string) Script {
-	script := Script{source: source}
+	script := Script{source: source, analysis: &analysis{}}
 	var current statement
 	for at := 0; at < len(source); {
 		startsLine := at == 0 || source[at-1] == '\n'

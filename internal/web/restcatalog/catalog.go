@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/validate"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/query/caveats"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
@@ -56,6 +57,7 @@ type Catalog struct {
 	log      *slog.Logger
 	token    [sha256.Size]byte
 	turns    *validate.Turns
+	caveats  *caveats.Finder
 
 	files         *tablefiles.Server // nil in the ordinary catalog
 	servesBuckets bool
@@ -65,7 +67,7 @@ type Catalog struct {
 func New(s Settings, tier func() *remote.Tier, log *slog.Logger) *Catalog {
 	return &Catalog{
 		settings: s, tier: tier, log: log, token: sha256.Sum256([]byte(s.Token)),
-		turns: validate.NewTurns(s.CompareBytes),
+		turns: validate.NewTurns(s.CompareBytes), caveats: caveats.NewFinder(),
 	}
 }
 

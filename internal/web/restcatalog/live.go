@@ -72,7 +72,7 @@ func (c *Catalog) loadLive(q *call) error {
 	if err != nil {
 		return err
 	}
-	return c.writeTable(q, entry, view.Location, view.Metadata)
+	return c.writeTable(q, entry, view.Location, c.liveMetadata(q, entry, view))
 }
 
 // refuseLiveCommit is the response to every commit in the live namespace.

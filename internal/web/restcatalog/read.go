@@ -123,7 +123,7 @@ func (c *Catalog) loadTable(q *call) error {
 	if err != nil {
 		return err
 	}
-	return c.writeTable(q, entry, s.MetadataLocation(), s.Raw())
+	return c.writeTable(q, entry, s.MetadataLocation(), c.copiedMetadata(q, entry, s))
 }
 
 // writeTable responds with a table's metadata, unless the client has it.
@@ -176,6 +176,25 @@ func tableBody(location string, metadata, config []byte) []byte {
 		body = slices.Concat(body, []byte(`,"config":`), config)
 	}
 	return append(body, '}')
+}
+
+// withProperties returns a table's metadata with its properties changed.
+func withProperties(raw []byte, change func(properties map[string]string)) (_ []byte, err error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(raw, &fields); err != nil {
+		return nil, err
+	}
+	properties := map[string]string{}
+	if err := json.Unmarshal(fields["properties"], &properties); err != nil {
+		return nil, err
+	}
+
+	change(properties)
+	fields["properties"], err = json.Marshal(properties)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(fields)
 }
 
 // etag identifies a loadTable response. Hashing the location is enough, because metadata files never change.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -74,21 +73,10 @@ func isRecentJavaClient(r *http.Request) bool {
 
 // withWriteAdvice makes the advice a table's location provider. Spark and Trino show why an upload was refused only in
 // a stack trace, but they quote a provider that they cannot load, and stop before they write.
-func withWriteAdvice(raw []byte) (_ []byte, err error) {
-	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(raw, &fields); err != nil {
-		return nil, err
-	}
-	var stored map[string]string
-	if err := json.Unmarshal(fields["properties"], &stored); err != nil {
-		return nil, err
-	}
-
-	properties := map[string]string{locationProvider: "(" + tablefiles.WriteAdvice + ")"}
-	maps.Copy(properties, stored)
-	fields["properties"], err = json.Marshal(properties)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(fields)
+func withWriteAdvice(raw []byte) ([]byte, error) {
+	return withProperties(raw, func(properties map[string]string) {
+		if _, chosen := properties[locationProvider]; !chosen {
+			properties[locationProvider] = "(" + tablefiles.WriteAdvice + ")"
+		}
+	})
 }

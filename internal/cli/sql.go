@@ -172,6 +172,7 @@ func (f *sqlFlags) runSession(ctx context.Context, e *env, session duckdb.Sessio
 		e.warn("this catalog has no live tables, so queries lack the records that are not yet copied")
 	}
 
+	session.Namespace = namespace
 	onBroker, err := chooseEngine(ctx, e, &session)
 	if err != nil {
 		return err
@@ -179,7 +180,6 @@ func (f *sqlFlags) runSession(ctx context.Context, e *env, session duckdb.Sessio
 		return session.RunOnBroker(ctx)
 	}
 
-	session.Namespace = namespace
 	session.Explain = func(table string) string { return f.explainMissing(context.WithoutCancel(ctx), e, table) }
 	session.ConfiguredStore = func(location string) objstore.S3 { return configuredStore(e, location) }
 	status, err := session.Run()

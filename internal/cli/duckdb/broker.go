@@ -89,6 +89,8 @@ func (s *Session) RunOnBroker(ctx context.Context) error {
 			return err
 		}
 	}
+
+	s.noteBrokersZone(ctx, script)
 	return nil
 }
 

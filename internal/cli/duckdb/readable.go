@@ -19,6 +19,8 @@ const textMacros = `CREATE OR REPLACE TEMP MACRO korvet_blob_text(b) AS ` +
 // promptAdvice is for a person who types into DuckDB, where korvet can neither change statements nor explain errors.
 const promptAdvice = `To see keys and values as text: SELECT korvet_text(COLUMNS(*)) FROM "my-topic";
 Names that are keywords, or have a hyphen or a dot, need double quotes.
+To search keys and values, or to read them as JSON, write decode(key) and decode(value).
+Live tables have no time travel: use AT only on the copied tables.
 `
 
 // showsText reports whether BLOBs in results are decoded. The other outputs are read by programs, and must not change.

@@ -53,7 +53,7 @@ func startRelay(
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
 	mux := http.NewServeMux()
-	mux.Handle("/", r.requireToken(r.catalogProxy(c, keys, quiet)))
+	mux.Handle("/", r.requireToken(r.refuseMisleading(r.catalogProxy(c, keys, quiet))))
 	mux.Handle(endpoint.Files, requireSignature(r.fileProxy(c, quiet)))
 
 	r.server = &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute, ErrorLog: quiet}
@@ -200,6 +200,20 @@ func (r *relay) requireToken(next http.Handler) http.Handler {
 			return
 		}
 		next.ServeHTTP(w, request)
+	})
+}
+
+// refuseMisleading keeps a table from DuckDB if the statements would get a wrong result from it.
+func (r *relay) refuseMisleading(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		refusal := r.tables.Refusal(request.URL.Path)
+		if refusal == "" {
+			next.ServeHTTP(w, request)
+			return
+		}
+
+		r.report(refusal)
+		writeError(w, http.StatusBadRequest, "BadRequestException", refusal)
 	})
 }
 

@@ -59,7 +59,8 @@ type Session struct {
 func (s *Session) Run() (status int, _ error) {
 	sent := &transcript{text: []byte(s.Query), partial: s.Prompts()}
 	keys := &writeKeys{session: s, sent: sent}
-	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, &hints.Tables{Script: sent.script}, keys)
+	tables := &hints.Tables{Namespace: s.copiedNamespace(), Script: sent.script, ZoneNote: s.zoneNote}
+	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, tables, keys)
 	if err != nil {
 		return 0, err
 	}
@@ -90,12 +91,8 @@ func (s *Session) Run() (status int, _ error) {
 
 // runCommand connects DuckDB's input and output, runs it, and explains a failure.
 func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript, keys *writeKeys) (int, error) {
-	cmd.Stdout, cmd.Stderr = s.Out, s.Err
-	sheet := &sheetWriter{out: s.Out, terminal: s.OutIsTerminal}
-	if s.Format == Spreadsheet {
-		cmd.Stdout = sheet
-		cmd.WaitDelay = 0 // A limit would cut off the last rows for a slow reader, such as a pager.
-	}
+	cmd.Stderr = s.Err
+	finishOutput := s.connectOutput(cmd)
 
 	var printed errorTail
 	if !s.Prompts() {
@@ -110,7 +107,7 @@ func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript, keys
 	}
 
 	status, err := runWithSignals(cmd)
-	err = cmp.Or(err, sheet.finish())
+	err = cmp.Or(err, finishOutput())
 	switch {
 	case len(unreadable) > 0:
 		return 0, <-unreadable
@@ -122,6 +119,27 @@ func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript, keys
 		s.adviseOnStatements(printed.text)
 	}
 	return status, err
+}
+
+// connectOutput converts the results if their format needs that. The caller must call finish once DuckDB has exited.
+func (s *Session) connectOutput(cmd *exec.Cmd) (finish func() error) {
+	var converter interface {
+		io.Writer
+		finish() error
+	}
+	switch {
+	case s.Format == Spreadsheet:
+		converter = &sheetWriter{out: s.Out, terminal: s.OutIsTerminal}
+	case s.Format == JSON && !s.Prompts():
+		converter = &namesWriter{out: s.Out}
+	default:
+		cmd.Stdout = s.Out
+		return func() error { return nil }
+	}
+
+	cmd.Stdout = converter
+	cmd.WaitDelay = 0 // A limit would cut off the last rows for a slow reader, such as a pager.
+	return converter.finish
 }
 
 // runWithSignals runs a program and passes this process's stop signals on to it.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/query/hints"
 	"github.com/korvet-io/korvet/internal/query/install"
 )
 
@@ -60,7 +61,7 @@ func TestNamespaceIsTheLiveOne(t *testing.T) {
 func TestRelayLogsInOnlyForItsToken(t *testing.T) {
 	t.Parallel()
 	catalog := newCatalog(t, "the list")
-	r, err := startRelay(catalog, func(cause string) { t.Errorf("warned of %q", cause) }, nil, nil, nil)
+	r, err := startRelay(catalog, func(cause string) { t.Errorf("warned of %q", cause) }, nil, &hints.Tables{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

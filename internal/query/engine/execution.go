@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -34,6 +35,7 @@ func newExecution(settings *Settings, s *session, q Query) *execution {
 
 func (x *execution) run(ctx context.Context) (*result.Table, error) {
 	v := &visit{ctx: ctx, refusals: map[string]*Error{}}
+	v.tables.Namespace = x.settings.Namespace
 	v.tables.Script = func() (sqltext.Script, bool) { return x.script, true }
 	x.session.relay.current.Store(v)
 	defer x.session.relay.current.Store(nil)
@@ -41,7 +43,7 @@ func (x *execution) run(ctx context.Context) (*result.Table, error) {
 	table, err := x.inTransaction()
 	warnings, refusal := v.findings()
 	if err != nil {
-		return nil, x.explain(err, refusal)
+		return nil, x.explain(err, refusal, warnings)
 	}
 
 	if listsColumns.MatchString(x.Text) {
@@ -114,7 +116,8 @@ func (x *execution) cutOffWarning(rows int) string {
 }
 
 // explain words a failure for the query's author. refusal is the relay's, of which DuckDB reports only the status.
-func (x *execution) explain(err error, refusal *Error) error {
+// The warnings about the query's tables follow DuckDB's message, since they often have its cure.
+func (x *execution) explain(err error, refusal *Error, warnings []string) error {
 	thrown, isException := errors.AsType[*exception](err)
 	own, isOwn := errors.AsType[*Error](err)
 	switch {
@@ -130,7 +133,7 @@ func (x *execution) explain(err error, refusal *Error) error {
 		return failure(Unavailable, "%v", thrown)
 	}
 
-	lines := append([]string{thrown.Error()}, hints.Quotes(x.script, thrown.Error(), x.settings.Namespace)...)
+	lines := slices.Concat([]string{thrown.Error()}, hints.Quotes(x.script, thrown.Error(), x.settings.Namespace), warnings)
 	return &Error{
 		Kind: Invalid, Message: strings.Join(lines, "\n"), Position: thrown.positionIn(x.Text), MissingTable: thrown.missingTable(),
 	}

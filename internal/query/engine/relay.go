@@ -75,6 +75,12 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 
+	if refusal := v.tables.Refusal(request.URL.Path); refusal != "" {
+		v.noteOutcome(request.URL.Path, Invalid, refusal)
+		http.Error(w, refusal, http.StatusBadRequest)
+		return
+	}
+
 	request.Header.Del("Accept-Encoding")
 	response := &heldResponse{header: w.Header(), status: http.StatusOK}
 	r.catalog.ServeHTTP(response, request)

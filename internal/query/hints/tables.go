@@ -2,46 +2,26 @@ package hints
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/korvet-io/korvet/internal/iceberg/notices"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
-// tableMetadata is the part of Iceberg's table metadata that warnings follow from.
-type tableMetadata struct {
-	SchemaID   int `json:"current-schema-id"`
-	Schemas    []*iceberg.Schema
-	Properties map[string]string
-}
-
-func (t *tableMetadata) topic() string { return t.Properties["korvet.topic"] }
-
-// shadowed lists the columns of the fields whose own names mean Kafka's columns.
-func (t *tableMetadata) shadowed() []typedcolumns.Column {
-	i := slices.IndexFunc(t.Schemas, func(s *iceberg.Schema) bool { return s != nil && s.ID == t.SchemaID })
-	if i < 0 {
-		return nil
-	}
-
-	prefix := typedcolumns.FixedNames(t.Schemas[i]).Prefix
-	columns := typedcolumns.NewSet(t.Schemas[i], 0, typedcolumns.Limits{}).Columns()
-	return slices.DeleteFunc(columns, func(c typedcolumns.Column) bool {
-		return c.Role != typedcolumns.Primary || !typedcolumns.Shadowed(c.Field, prefix)
-	})
-}
-
 // Tables finds the reasons why statements may give other results than their author expects, and returns each only
 // once. It is safe for concurrent use.
 type Tables struct {
+	Namespace string // of the copied tables
 	// Script returns the statements so far, and whether they are all that DuckDB runs.
 	Script func() (_ sqltext.Script, complete bool)
+	// ZoneNote returns the warning for a result that depends on the time zone, or "". It is called at most once, and
+	// may be nil.
+	ZoneNote func() string
 
 	given sync.Map // of warningKey
 }
@@ -54,27 +34,69 @@ func (w *Tables) claim(key warningKey) bool {
 	return !given
 }
 
-// Warnings takes the catalog's response to the loading of a table.
-func (w *Tables) Warnings(name string, response []byte) []string {
-	var loaded struct{ Metadata tableMetadata }
-	if json.Unmarshal(response, &loaded) != nil {
-		return nil // DuckDB reports a malformed response.
-	}
-	return append(w.aboutNames(name, &loaded.Metadata), w.aboutValues(name, &loaded.Metadata)...)
+// loadedTable is what warnings follow from: a table's metadata, and the statements that may read it.
+type loadedTable struct {
+	name, topic string
+	properties  map[string]string
+	schema      *iceberg.Schema
+	auto        bool
+	fixed       datafile.Names
+	columns     []typedcolumns.Column // the primary ones
+
+	script   sqltext.Script
+	complete bool // otherwise unknown statements may touch every column
+	reading  *sqltext.Reading
 }
 
-func (w *Tables) aboutNames(name string, table *tableMetadata) []string {
+// Warnings takes the catalog's response to the loading of a table.
+func (w *Tables) Warnings(name string, response []byte) []string {
+	t := w.load(name, response)
+	if t == nil {
+		return nil // DuckDB reports a malformed response.
+	}
+	return slices.Concat(w.aboutNames(t), w.aboutTwins(t), w.aboutBytes(t), w.aboutValues(t), w.aboutZone(t))
+}
+
+// load returns nil for a malformed response.
+func (w *Tables) load(name string, response []byte) *loadedTable {
+	var loaded struct {
+		Metadata struct {
+			SchemaID   int `json:"current-schema-id"`
+			Schemas    []*iceberg.Schema
+			Properties map[string]string
+		}
+	}
+	if json.Unmarshal(response, &loaded) != nil {
+		return nil
+	}
+	m := &loaded.Metadata
+	current := slices.IndexFunc(m.Schemas, func(s *iceberg.Schema) bool { return s != nil && s.ID == m.SchemaID })
+	if current < 0 {
+		return nil
+	}
+
+	t := &loadedTable{name: name, topic: m.Properties["korvet.topic"], properties: m.Properties, schema: m.Schemas[current]}
+	t.auto = typedcolumns.IsAuto(t.schema)
+	t.fixed = typedcolumns.FixedNames(t.schema)
+	t.columns = typedcolumns.NewSet(t.schema, 0, typedcolumns.Limits{}).Columns()
+	t.columns = slices.DeleteFunc(t.columns, func(c typedcolumns.Column) bool { return c.Role != typedcolumns.Primary })
+
+	t.script, t.complete = w.Script()
+	t.reading = t.script.Reading(name)
+	return t
+}
+
+// aboutNames warns of names that mean Kafka's columns, although the records have fields of those names.
+func (w *Tables) aboutNames(t *loadedTable) []string {
 	var used, meant []string
-	for _, c := range table.shadowed() {
-		kafkaName := metadata.TableName(c.Field) // Kafka's columns are spelled like tables: lower case, with underscores.
-		script, complete := w.Script()
-		applies := !complete || (script.Mentions(name) && script.NamesColumn(kafkaName))
-		if !applies {
+	for _, c := range t.columns {
+		if !typedcolumns.Shadowed(c.Field, t.fixed.Prefix) {
 			continue
 		}
 
-		isNew := w.claim(warningKey{topic: table.topic(), column: c.Name})
-		if isNew {
+		kafkaName := metadata.TableName(c.Field) // Kafka's columns are spelled like tables: lower case, with underscores.
+		applies := !t.complete || (t.script.Mentions(t.name) && t.script.NamesColumn(kafkaName))
+		if applies && w.claim(warningKey{topic: t.topic, column: c.Name}) {
 			used = append(used, kafkaName)
 			meant = append(meant, c.Name)
 		}
@@ -83,25 +105,5 @@ func (w *Tables) aboutNames(name string, table *tableMetadata) []string {
 	if len(used) == 0 {
 		return nil
 	}
-	return []string{typedcolumns.ShadowedColumnsAdvice(table.topic(), used, meant)}
-}
-
-func (w *Tables) aboutValues(name string, table *tableMetadata) (warnings []string) {
-	var list []notices.Notice
-	_ = json.Unmarshal([]byte(table.Properties[notices.Property]), &list) // Most tables lack the property.
-
-	for _, n := range list {
-		script, complete := w.Script()
-		readsColumn := n.Column == "" || script.NamesColumn(n.Column) || script.ReadsAllColumns()
-		applies := !complete || (script.Mentions(name) && readsColumn)
-		if !applies {
-			continue
-		}
-
-		isNew := w.claim(warningKey{table.topic(), n.Column, n.Reason})
-		if isNew {
-			warnings = append(warnings, fmt.Sprintf("in the table of %s, %s: %s", table.topic(), n.Message, n.Fix))
-		}
-	}
-	return warnings
+	return []string{typedcolumns.ShadowedColumnsAdvice(t.topic, used, meant)}
 }

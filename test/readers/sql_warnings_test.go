@@ -1,0 +1,250 @@
+package readers_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+// asker runs queries with korvet sql and with the query API.
+type asker struct {
+	*shell
+	broker *harness.Broker
+	topics map[string]int // with their numbers of records
+}
+
+func newAsker(t *testing.T) *asker {
+	b := harness.Start(t, harness.Options{Own: true, Args: []string{
+		"--korvet.storage.remote.path=file://" + t.TempDir(), "--korvet.storage.worker.tick-interval=200ms",
+		"--korvet.sql.enabled=true", "--korvet.sql.duckdb-dir=" + harness.InstalledDuckDB(t),
+	}})
+	return &asker{shell: newShell(t, b).with("TZ=UTC"), broker: b, topics: map[string]int{}}
+}
+
+func (a *asker) create(topic, kind string, records ...string) {
+	a.run("", "topics", "create", topic, "--table", kind)
+	a.send(topic, records)
+}
+
+func (a *asker) send(topic string, records []string, flags ...string) {
+	a.run(strings.Join(records, "\n"), append([]string{"produce", topic}, flags...)...)
+	a.topics[topic] += len(records)
+}
+
+// sendWith registers a version of a topic's schema, and sends records of that version.
+func (a *asker) sendWith(topic, format, schema string, records ...string) {
+	a.run(schema, "schemas", "register", topic+"-value", "-", "--type", format)
+	a.send(topic, records, "--subject", topic+"-value")
+}
+
+func (a *asker) awaitCopies() {
+	for topic := range a.topics {
+		a.run("", "topics", "alter", topic, "--config", "remote.storage.iceberg.target.lag.ms=1000")
+	}
+	for topic, records := range a.topics {
+		eventually(a.t, func() error {
+			if got, _ := a.post("SELECT count(*) FROM korvet." + topic); got != fmt.Sprint(records) {
+				return fmt.Errorf("%s has %s rows", topic, got)
+			}
+			return nil
+		})
+	}
+}
+
+// post returns the only value of a query, or "" for an error, and the warnings or the error's message.
+func (a *asker) post(query string) (value, said string) {
+	request := must(json.Marshal(map[string]string{"query": query}))(a.t)
+	response := must(http.Post(a.broker.URL("/api/v1/sql"), "application/json", bytes.NewReader(request)))(a.t)
+	defer response.Body.Close()
+
+	var answer struct {
+		Rows     [][]any
+		Warnings []string
+		Error    struct{ Message string }
+	}
+	if err := json.NewDecoder(response.Body).Decode(&answer); err != nil {
+		a.t.Fatal(err)
+	}
+	if len(answer.Rows) == 0 {
+		return "", answer.Error.Message
+	}
+	return fmt.Sprint(answer.Rows[0][0]), strings.Join(answer.Warnings, "\n")
+}
+
+// answer is a query in which @ stands before each table, its value, and a part of its warning. Without that part, the
+// query must get no warning.
+type answer struct{ query, value, warning string }
+
+func (a *asker) expect(namespace string, answers ...answer) {
+	a.t.Helper()
+	for _, want := range answers {
+		query := strings.ReplaceAll(want.query, "@", namespace)
+		check := func(client, value, said string) {
+			a.t.Helper()
+			if value != want.value || !strings.Contains(said, want.warning) || (want.warning == "" && said != "") {
+				a.t.Errorf("%s: %s gave %q, want %q and %q in: %s", query, client, value, want.value, want.warning, said)
+			}
+		}
+
+		out, said, _ := a.try("", "sql", "--csv", query)
+		_, value, _ := strings.Cut(strings.TrimSpace(out), "\n")
+		check("korvet sql", value, said)
+
+		value, said = a.post(query)
+		check("the API", value, said)
+	}
+}
+
+func (a *asker) expectLiveAndCopied(answers ...answer) {
+	a.t.Helper()
+	a.expect("", answers...)
+	a.awaitCopies()
+	a.expect("korvet.", answers...)
+}
+
+func TestMisleadingAnswersFromJSONComeWithTheirCure(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	a.create("logins", "json",
+		`{"utc":"2026-03-01T09:30:00Z","local":"2026-03-01T09:30:00","zoned":"2026-03-01T09:00:00-05:00","day":"2026-03-01",`+
+			`"line":"2026-03-01 09:30:00 started"}`,
+		`{"utc":"2026-03-01T19:30:00Z","local":"","zoned":"2026-03-01T10:00:00+01:00","day":"2026-10-02",`+
+			`"line":"2026-03-01 19:30:00 stopped"}`)
+	a.create("payments", "json", `{"Amount":1,"n":1}`, `{"amount":10,"n":1}`)
+	a.create("clicks", "json", `{"n":1}`, `[{"n":1},{"n":1}]`)
+	a.create("orders", "raw", `{"item":"lamp"}`)
+
+	a.expectLiveAndCopied(
+		answer{"SELECT count(*) FROM @logins WHERE utc >= '2026-03-01 18:00:00'", "2", "iceberg.columns=utc:timestamp"},
+		answer{"SELECT count(*) FROM @logins WHERE utc::TIMESTAMPTZ >= '2026-03-01 18:00:00'", "1", ""},
+		answer{"SELECT date_trunc('hour', local) FROM @logins", "", "iceberg.columns=local:timestamp_ntz"},
+		answer{"SELECT count(*) FROM @logins WHERE day > '2026-3-1'", "0", "iceberg.columns=day:date"},
+		answer{"SELECT max(zoned) FROM @logins", "2026-03-01T10:00:00+01:00", "'korvet tables convert logins'"},
+		answer{"SELECT max(utc) FROM @logins WHERE line > '2026' AND day > '2026-03-01'", "2026-03-01T19:30:00Z", ""},
+
+		answer{"SELECT sum(amount) FROM @payments", "1", "write coalesce(Amount, amount_2)"},
+		answer{"SELECT sum(coalesce(Amount, amount_2) * n) FROM @payments", "11", ""},
+
+		answer{"SELECT sum(n) FROM @clicks", "1", "korvet tables misfits clicks --reason not_json"},
+		answer{"SELECT count(*) FROM @clicks", "2", ""},
+
+		answer{"SELECT count(value->>'item') FROM @orders", "0", "write decode(value)"},
+		answer{"SELECT decode(value)->>'item' FROM @orders", "lamp", ""},
+	)
+
+	a.run("", "topics", "alter", "logins", "--append-config", "remote.storage.iceberg.columns=utc:timestamp,zoned:string")
+	a.expect("", answer{"SELECT count(*) FROM logins WHERE utc >= '2026-03-01 18:00:00' AND zoned > '2'", "1", ""})
+}
+
+func TestADefaultThatOlderRowsLackComesWithItsValue(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	for _, topic := range []string{"avro", "unused", "jsons"} {
+		a.run("", "topics", "create", topic, "--table", "schema")
+	}
+
+	const record, id = `{"type":"record","name":"User","fields":[{"name":"id","type":"long"}`, `"id":{"type":"integer"}`
+	const added = record + `,{"name":"tier","type":["string","null"],"default":"it's basic"},` +
+		`{"name":"note","type":["null","string"],"default":null},` +
+		`{"name":"home","type":{"type":"record","name":"Home","fields":[{"name":"x","type":"int"}]},"default":{"x":3}},` +
+		`{"name":"since","type":{"type":"int","logicalType":"date"},"default":365}]}`
+	a.sendWith("avro", "avro", record+"]}", `{"id":1}`)
+	a.sendWith("avro", "avro", added, `{"id":2,"tier":"gold","note":"a","since":"2026-01-01"}`)
+	a.run(record+"]}", "schemas", "register", "unused-value", "-", "--type", "avro")
+	a.sendWith("unused", "avro", added, `{"id":1,"tier":null}`)
+
+	const object = `{"type":"object","additionalProperties":false,"properties":{` + id
+	a.sendWith("jsons", "json", object+"}}", `{"id":1}`)
+	a.sendWith("jsons", "json", object+`,"n":{"oneOf":[{"type":"null"},{"type":"integer","default":5}]}}}`, `{"id":2,"n":1}`)
+
+	const idField, activeField = `{"field":"id","type":"int64"}`, `{"field":"active","type":"boolean","default":true}`
+	event := func(fields, row string) string {
+		return `{"schema":{"type":"struct","fields":[{"field":"op","type":"string"},{"field":"after","type":"struct",` +
+			`"fields":[` + fields + `]}]},"payload":{"op":"c","after":` + row + `}}`
+	}
+	a.run("", "topics", "create", "changes", "--table", "debezium")
+	a.send("changes", []string{
+		"1|" + event(idField, `{"id":1}`), "2|" + event(idField+","+activeField, `{"id":2,"active":true}`),
+	}, "--key-separator", "|")
+
+	a.create("types", "schema",
+		`{"schema":{"type":"struct","fields":[{"field":"other","type":"int64"}]},"payload":{"other":1}}`,
+		`{"schema":{"type":"struct","fields":[`+activeField+`]},"payload":{"active":true}}`)
+
+	a.expectLiveAndCopied(
+		answer{"SELECT count(tier) FROM @avro", "1", "write coalesce(tier, 'it''s basic')"},
+		answer{"SELECT count(home.x) FROM @avro", "1", "write coalesce(home, <the default>)"},
+		answer{"SELECT count(since) FROM @avro", "1", "write coalesce(since, '1971-01-01')"},
+		answer{"SELECT min(coalesce(since, '1971-01-01')) FROM @avro WHERE note IS NULL", "1971-01-01", ""},
+		answer{"SELECT count(tier) FROM @unused", "0", ""},
+		answer{"SELECT sum(n) FROM @jsons", "1", "write coalesce(n, 5)"},
+		answer{"SELECT count(*) FROM @changes WHERE active", "1", "write coalesce(active, true)"},
+		answer{"SELECT sum(id) FROM @changes", "3", ""},
+		answer{"SELECT count(active) FROM @types", "1", ""},
+	)
+}
+
+func TestTimeTravelOnALiveTableNamesTheCopiedOne(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	a.create("stock", "json", `{"n":1}`)
+	a.awaitCopies()
+
+	const at = " AT (TIMESTAMP => TIMESTAMP '2999-01-01')"
+	a.expect("",
+		answer{"SELECT count(*) FROM stock" + at, "", "no time travel: write korvet.stock"},
+		answer{"SELECT count(*) FROM stock, korvet.stock old" + at, "1", ""},
+	)
+	if _, said, status := a.try("FROM stock"+at+";", "sql"); status == 0 || !strings.Contains(said, "write korvet.stock") {
+		t.Errorf("a script ended with %d: %s", status, said)
+	}
+}
+
+func TestSQLNamesItsTimeZoneWhereItMatters(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	a.run("", "topics", "create", "sales", "--table", "json", "--config", "remote.storage.iceberg.columns=sold:timestamp")
+	a.send("sales", []string{`{"sold":"2023-09-30T20:00:00Z"}`})
+
+	east := a.with("TZ=Asia/Shanghai")
+	withoutDuckDB := east.with("PATH="+t.TempDir(), "HOME="+t.TempDir())
+	const day = "SELECT sold::DATE AS v FROM sales"
+	for _, c := range []struct {
+		shell              *shell
+		query, value, zone string
+	}{
+		{east, day, "2023-10-01", "Asia/Shanghai"},
+		{east, "SET TimeZone = 'UTC'; " + day, "2023-09-30", ""},
+		{east, "SELECT count(sold) AS v FROM sales", "1", ""},
+		{a.shell, day, "2023-09-30", ""},
+		{withoutDuckDB, day, "2023-09-30", "UTC"},
+		{withoutDuckDB, "SELECT count(sold) AS v FROM sales", "1", ""},
+	} {
+		out, said, _ := c.shell.try("", "sql", "--csv", c.query)
+		_, zone, _ := strings.Cut(said, "in the time zone ")
+		zone, _, _ = strings.Cut(zone, ":")
+		if out != "v\n"+c.value+"\n" || zone != c.zone {
+			t.Errorf("%s: got %q, want %s and the zone %q in: %s", c.query, out, c.value, c.zone, said)
+		}
+	}
+}
+
+func TestJSONKeepsColumnsOfOneName(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	const query, want = "SELECT 'lamp' AS name, 'Ann' AS name", `[{"name":"lamp","name_1":"Ann"}]` + "\n"
+	withoutDuckDB := a.with("PATH="+t.TempDir(), "HOME="+t.TempDir())
+
+	for _, got := range []string{
+		a.run("", "sql", "--json", query), a.run(query, "sql", "--json"), withoutDuckDB.run("", "sql", "--json", query),
+	} {
+		if got != want {
+			t.Errorf("got %s", got)
+		}
+	}
+}

@@ -137,8 +137,29 @@ func TestMisleadingAnswersFromJSONComeWithTheirCure(t *testing.T) {
 		answer{"SELECT decode(value)->>'item' FROM @orders", "lamp", ""},
 	)
 
-	a.run("", "topics", "alter", "logins", "--append-config", "remote.storage.iceberg.columns=utc:timestamp,zoned:string")
-	a.expect("", answer{"SELECT count(*) FROM logins WHERE utc >= '2026-03-01 18:00:00' AND zoned > '2'", "1", ""})
+	const declared = "remote.storage.iceberg.columns=utc:timestamp,local:timestamp_ntz,zoned:string"
+	a.run("", "topics", "alter", "logins", "--append-config", declared)
+	a.expect("",
+		answer{"SELECT count(*) FROM logins WHERE utc >= '2026-03-01 18:00:00' AND zoned > '2'", "1", ""},
+		answer{"SELECT max(hour(local)) FROM logins", "9", ""},
+	)
+}
+
+func TestAnAutoTableIsNotToldToConvert(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	a.create("sales", "auto", `{"Amount":1,"amount":10,"buyer":{"seen":"2026-03-01T20:00:00Z"},"sold":"2026-03-01T09:30:00Z"}`)
+
+	_, said := a.post("SELECT sum(amount) FROM sales")
+	if !strings.HasSuffix(said, "write coalesce(Amount, amount_2)") {
+		t.Errorf("for twins: %s", said)
+	}
+	a.expect("", answer{"SELECT count(*) FROM sales WHERE sold > '2026-03-01 18:00:00'", "0", ""})
+
+	_, said, _ = a.with("TZ=Asia/Shanghai").try("", "sql", "SELECT s.buyer.seen::DATE FROM sales s")
+	if !strings.Contains(said, "Asia/Shanghai") {
+		t.Errorf("for a nested time: %s", said)
+	}
 }
 
 func TestADefaultThatOlderRowsLackComesWithItsValue(t *testing.T) {

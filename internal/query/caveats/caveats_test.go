@@ -27,9 +27,6 @@ func TestTheValuesDecideTheTypeToDeclare(t *testing.T) {
 		if text.other || n.Reason != want[0] || !strings.HasSuffix(n.Fix, want[1]) || strings.Contains(n.Fix, "TRY_CAST") != text.missing {
 			t.Errorf("%s: %+v", values, n)
 		}
-		if fix := text.notice(&table{topic: "t", auto: true}, c).Fix; strings.Contains(fix, "convert") {
-			t.Errorf("for an automatic table: %s", fix)
-		}
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 type table struct {
 	*tables.Table
 	topic    string
-	auto     bool                  // it is of the kind that types times by itself
 	columns  []typedcolumns.Column // the primary ones
 	files    []file                // those that korvet wrote, oldest first
 	unfilled [typedcolumns.Reasons]int64
@@ -28,7 +27,7 @@ type file struct {
 }
 
 func newTable(stored *tables.Table, s *tables.State, files *manifest.Files, view *overlay.Difference) *table {
-	t := &table{Table: stored, topic: s.Property(tables.TopicProperty), auto: typedcolumns.IsAuto(s.Schema())}
+	t := &table{Table: stored, topic: s.Property(tables.TopicProperty)}
 	for _, c := range view.Columns {
 		if c.Role == typedcolumns.Primary {
 			t.columns = append(t.columns, c)

@@ -62,7 +62,8 @@ func newTimeSurvey(t *table) *timeSurvey {
 
 	s := &timeSurvey{}
 	for _, c := range t.columns {
-		if c.Kind != datafile.String || c.Declared() {
+		// An auto table counts the times in its text columns, and has a notice of its own for them.
+		if c.Kind != datafile.String || c.Declared() || c.Auto() {
 			continue
 		}
 		if areTimes, withClock := timeBounds(bounds, c.ID); areTimes {
@@ -135,7 +136,7 @@ func (t timeText) notice(of *table, c typedcolumns.Column) notices.Notice {
 	if t.missing {
 		cures[0] = fmt.Sprintf("write TRY_CAST(%s AS %s)", sqltext.Name(c.Name), cast)
 	}
-	if !of.auto && !c.FromSchema() {
+	if !c.FromSchema() {
 		cures = append(cures, fmt.Sprintf("let the table type its times with 'korvet tables convert %s'", of.topic))
 	}
 	if notices.Declarable(c) {

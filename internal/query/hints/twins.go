@@ -52,7 +52,7 @@ func (t *loadedTable) twinsWarning(twins []typedcolumns.Column) string {
 		strings.Join(fields, " and "), strings.Join(columns, " and "))
 	cure := fmt.Sprintf("if they mean the same, write coalesce(%s)", strings.Join(columns, ", "))
 
-	// An automatic table has twins only if a record had both spellings, and a schema's fields always keep their columns.
+	// An auto table has twins only if a record had both spellings, and a schema's fields always keep their columns.
 	if !t.auto && !slices.ContainsFunc(twins, typedcolumns.Column.FromSchema) {
 		cure += fmt.Sprintf(", or join them with 'korvet tables convert %s'", t.topic)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 
@@ -53,8 +54,20 @@ func (t *loadedTable) dependsOnZone() bool {
 	}
 
 	return slices.ContainsFunc(t.schema.Fields(), func(f iceberg.NestedField) bool {
-		depends := func(u sqltext.Use) bool { return dependsOnZone(f.Type.Type(), u) }
+		depends := func(u sqltext.Use) bool { return fieldDependsOnZone(f, u) }
 		return slices.ContainsFunc(t.reading.Uses(f.Name), depends)
+	})
+}
+
+// fieldDependsOnZone is dependsOnZone for the use of a column, or of a field within it.
+func fieldDependsOnZone(f iceberg.NestedField, u sqltext.Use) bool {
+	nested, isStruct := f.Type.(*iceberg.StructType)
+	if !isStruct || u.OfField == nil {
+		return dependsOnZone(f.Type.Type(), u)
+	}
+
+	return slices.ContainsFunc(nested.FieldList, func(inner iceberg.NestedField) bool {
+		return strings.EqualFold(inner.Name, u.Field) && fieldDependsOnZone(inner, *u.OfField)
 	})
 }
 

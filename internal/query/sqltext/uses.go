@@ -15,6 +15,9 @@ type Use struct {
 	Qualified bool
 	// Next is the use of the result, if that is the cast column or one of its values, as with max. It may be nil.
 	Next *Use
+	// Field is the name after the column and a dot, and OfField the use of that field of a struct. It may be nil.
+	Field   string
+	OfField *Use
 }
 
 // Operand is a string constant, or the token that is nearest to the operator in any other expression.
@@ -28,7 +31,8 @@ const (
 	// keepsValue lists the functions that return a value of their only argument. The words before mere brackets are
 	// among them.
 	keepsValue = "min max first last any_value select where and or not on when by"
-	maxChain   = 3
+	// maxChain bounds the uses that follow from one, through Next and OfField.
+	maxChain = 4
 )
 
 var (
@@ -52,6 +56,9 @@ func (o *outline) useOf(first, last, chain int) Use {
 	}
 
 	switch {
+	case after.is(".") && last+2 < len(tokens) && chain < maxChain:
+		use.Field = tokens[last+2].text
+		use.OfField = new(o.useOf(first, last+2, chain+1))
 	case after.is(". [ at collate"):
 	case after.is("::"):
 		var end int

@@ -8,8 +8,8 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-const recipeTopics = `korvet topics create purchases --partitions 3 --table json --config remote.storage.iceberg.columns=paid:timestamp
-korvet topics create shoppers --table json --config cleanup.policy=compact
+const recipeTopics = `korvet topics create purchases --partitions 3 --table auto
+korvet topics create shoppers --table auto --config cleanup.policy=compact
 korvet produce purchases -K '|' --tombstones <<'END'
 s1|{"paid":"2026-02-28T23:59:59Z","price":1}
 s2|{"paid":"2026-03-01T00:00:00Z","price":2}

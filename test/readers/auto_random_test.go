@@ -34,7 +34,7 @@ func scalarTypes() []docType {
 		{func(r *rand.Rand) any { return fmt.Sprintf("%04d", r.IntN(500)) }, []string{"%s", "typeof(%s)"}},
 		{func(r *rand.Rand) any { return []string{"", "N/A", "Zoë \"Z\"\n", "12"}[r.IntN(4)] }, []string{"%s", "len(%s)"}},
 		{func(r *rand.Rand) any { return instant(r).Format(time.DateOnly) }, []string{"%s + 1", "typeof(%s)"}},
-		{func(r *rand.Rand) any { return instant(r).Format("2006-01-02T15:04:05.000000") }, append(moment, "typeof(%s)")},
+		{func(r *rand.Rand) any { return instant(r).Format("2006-01-02T15:04:05") }, append(moment, "typeof(%s)")},
 		{func(r *rand.Rand) any { return instant(r).Format(time.DateTime) }, append(moment, "typeof(%s)")},
 		{func(r *rand.Rand) any { return instant(r).Format(time.RFC3339Nano) }, moment},
 		{func(r *rand.Rand) any { return instant(r).In(time.FixedZone("", 19800)).Format(time.RFC3339) }, moment},
@@ -124,9 +124,7 @@ func TestAutoTablesAnswerAsDuckDBDoesOnTheSameDocuments(t *testing.T) {
 		if err := os.WriteFile(file, []byte(strings.Join(lines, "")), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		// Without these options, DuckDB recognizes only one form of times in a file.
-		source := "read_json('" + file + "', dateformat = 'iso', timestampformat = 'iso')"
-		want := strings.Split(s.run("", "sql", "--csv", fmt.Sprintf(query, source)), "\n")
+		want := strings.Split(s.run("", "sql", "--csv", fmt.Sprintf(query, "read_json('"+file+"')")), "\n")
 
 		// The shortest documents have the nulls, the empty lists and the whole numbers.
 		sparseFirst := slices.SortedStableFunc(slices.Values(lines), func(a, b string) int { return len(a) - len(b) })

@@ -286,3 +286,38 @@ func TestHistoryWithoutValuesIsConvertedAndErased(t *testing.T) {
 	s.run("", append(erase, w.args...)...)
 	s.expectAnswer(query, "20,20,19,19.5,0")
 }
+
+// A table of this size is backfilled in the background, while its topic gets more records.
+func TestALargeTableIsConvertedAndWidenedInTheBackground(t *testing.T) {
+	t.Parallel()
+	const rows = 260_000
+	w := newWorld(t, "file://"+t.TempDir(), "")
+	s := newShell(t, w.broker).with("TZ=UTC")
+	w.createTiered("rides", "remote.storage.iceberg.value.format=json")
+	s.run(linesOf(rows, `{"on":"2026-03-01","trip":{"km":%d},"stops":[]}`), "produce", "rides")
+	w.awaitEnd("rides", rows)
+
+	// Until the table has settled, an answer must be right, fail, or come with a warning.
+	settles := func(query, want string) {
+		for _, table := range []string{"rides", "korvet.rides"} {
+			eventually(t, func() error {
+				out, said, status := s.try("", "sql", "--csv", query+" FROM "+table)
+				_, got, _ := strings.Cut(strings.TrimSpace(out), "\n")
+				if got != want && status == 0 && said == "" && table == "rides" {
+					t.Errorf("%s silently gives %s, want %s", query, got, want)
+				}
+				if got != want || said != "" {
+					return fmt.Errorf("%s on %s gives %q and says %q, want %q", query, table, got, said, want)
+				}
+				return nil
+			})
+		}
+	}
+
+	s.run("", "tables", "convert", "rides")
+	settles(`SELECT count(*) FILTER ("on" >= '2026-03-01 00:00'), count(trip.km), sum(len(stops))`, "260000,260000,0")
+
+	s.run(`{"trip":{"km":0.5},"stops":[7]}`, "produce", "rides")
+	settles("SELECT min(trip.km), count(trip.km), count(stops), max(stops[1]) + 1", "0.5,260001,260001,8")
+	s.awaitAnswer(`SELECT string_agg(column_name, ' ') FROM (DESCRIBE korvet.rides) WHERE column_name NOT LIKE '_kafka_%'`, "on trip stops")
+}

@@ -29,9 +29,9 @@ func TestUpgradeToFormat3WaitsForOldBrokersAndWorkers(t *testing.T) {
 	await("worker worker/", "broker", "--dry-run")
 	worker.Upgrade()
 	redistest.Eventually(t, "the new worker has a lease", func() bool {
-		return strings.Contains(b.Redis.Text("HGET", "korvet:storage:worker", "owner"), "format-7")
+		return strings.Contains(b.Redis.Text("HGET", "korvet:storage:worker", "owner"), "format-8")
 	})
-	await("from 2 to 7", "does not support")
+	await("from 2 to 8", "does not support")
 
 	out, err := run(t, old, "worker", "--korvet.http.host=127.0.0.1", "--korvet.http.port=0",
 		"--korvet.redis.uri="+b.Redis.URI())

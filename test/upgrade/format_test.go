@@ -54,11 +54,11 @@ func TestUpgradeWaitsForOldProcesses(t *testing.T) {
 	if err := setLayout(t, b.Addr, "orders", "batch"); !errors.Is(err, kerr.InvalidConfig) || !strings.Contains(err.Error(), "korvet upgrade") {
 		t.Fatalf("batch layout before the upgrade: %v", err)
 	}
-	expect(current, "upgrade", "from 1 to 7", false)
+	expect(current, "upgrade", "from 1 to 8", false)
 	if err := setLayout(t, b.Addr, "orders", "batch"); err != nil {
 		t.Fatal(err)
 	}
-	expect(current, "upgrade", "already 7", false) // in both servers
+	expect(current, "upgrade", "already 8", false) // in both servers
 	expect(old, worker, "format 8 is newer than 1", true)
 	job.Produce(t, 1e5)
 	b.Restart()

@@ -10,7 +10,7 @@ import (
 )
 
 func TestAHistoryOfFormat6LosesItsValuesAfterTheUpgrade(t *testing.T) {
-	in, old := startFormat6(t)
+	in, old := startRelease(t, harness.Format6)
 	awaitDescribed := func(text string) {
 		redistest.Eventually(t, text, func() bool {
 			redis := "redis://" + in.broker.RedisAddr

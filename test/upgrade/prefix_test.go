@@ -12,8 +12,8 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-func startFormat6(t *testing.T) (*typedTables, harness.Options) {
-	old := oldRelease(t, harness.Format6)
+func startRelease(t *testing.T, commit string) (*typedTables, harness.Options) {
+	old := oldRelease(t, commit)
 	in := &typedTables{T: t, tier: "--korvet.storage.remote.path=file://" + t.TempDir()}
 	options := harness.Options{Own: true, Binary: old, Redis: redistest.Start(t), Args: []string{in.tier, fastTicks}}
 	in.broker = harness.Start(t, options)
@@ -51,7 +51,7 @@ func (tt *typedTables) requireRefusedBy(old harness.Options, topic, mark string)
 }
 
 func TestATableOfFormat6GetsAPrefixAfterTheUpgrade(t *testing.T) {
-	in, old := startFormat6(t)
+	in, old := startRelease(t, harness.Format6)
 	in.create("levels", "remote.storage.iceberg.value.format=json")
 	in.produce("levels", "a", []byte(`{"value":1}`))
 	in.awaitRows("levels", "value_value=int(1)")

@@ -21,7 +21,7 @@ func TestFormat4MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 		}
 	})
 
-	if out := harness.Command(t, upgrade...); !strings.Contains(out, "from 4 to 7") {
+	if out := harness.Command(t, upgrade...); !strings.Contains(out, "from 4 to 8") {
 		t.Errorf("korvet upgrade: %s", out)
 	}
 	l.addFormat5Topic(t, cluster.Seeds())

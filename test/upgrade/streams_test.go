@@ -13,7 +13,7 @@ import (
 )
 
 func TestStreamsGroupsWaitForTheUpgrade(t *testing.T) {
-	in, _ := startFormat6(t)
+	in, _ := startRelease(t, harness.Format6)
 	if _, err := groups.Describe(t.Context(), connect(t, in.broker.Addr), []string{"app"}); !errors.Is(err, kerr.GroupIDNotFound) {
 		t.Errorf("describing an unknown group on the old release: %v", err)
 	}

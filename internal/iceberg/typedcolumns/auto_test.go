@@ -386,3 +386,32 @@ func FuzzAutoColumnsSettle(f *testing.F) {
 		stored(t, m.set(), &m.registry, m.records[1])
 	})
 }
+
+func BenchmarkSplit(b *testing.B) {
+	events := []struct{ name, value string }{
+		{"flat", `{"id":"5f0c1d2e-7a41-4c0b-9d55-0123456789ab","at":"2026-03-01T18:30:00.250Z","customer":"cus_004211",` +
+			`"country":"DE","page":"/products/17","agent":"Mozilla/5.0 (Macintosh) Chrome/141.0","quantity":2,"amount":19.99}`},
+		{"nested", `{"id":"5f0c1d2e7a414c0b","customer":{"id":"cus_004211","since":"2021-05-06","address":{"country":"DE",` +
+			`"zip":"01234"}},"items":[{"sku":"sku-0017","quantity":2,"price":19.99},{"sku":"sku-0400","quantity":1,"price":4.5}],` +
+			`"tags":["gift"],"delivery":{"due":"2026-03-04T18:00:00","insured":false}}`},
+	}
+
+	for _, event := range events {
+		for _, kind := range []string{"json", "auto"} {
+			m := newModelTable(b)
+			if kind == "auto" {
+				m.convert()
+			}
+			m.add(event.value)
+
+			b.Run(event.name+"/"+kind, func(b *testing.B) {
+				var tally Tally
+				shredder := m.set().Shredder()
+				for b.Loop() {
+					_, _, _ = shredder.Split(b.Context(), nil, m.records[0])
+					shredder.Count(&tally)
+				}
+			})
+		}
+	}
+}

@@ -24,6 +24,9 @@ type options struct {
 	Warmup           int             `json:"warmup"`
 	JVMWarmup        int             `json:"jvm_warmup"`
 	TableRecords     int             `json:"table_records"`
+	TableEvents      []string        `json:"table_events"`
+	TableFormat      string          `json:"table_format"`
+	PreviousFormat   string          `json:"previous_table_format"`
 	QueryRecords     int             `json:"query_records"`
 	QueryTables      []string        `json:"query_tables"`
 	QueryEngines     []string        `json:"query_engines"`
@@ -90,7 +93,7 @@ const defaultVolume = 200 << 20
 type lists struct {
 	systems, measures, sizes, partitions, producers, records, tailRate, groups, commitParts, settings string
 
-	queryTables, queryEngines string
+	tableEvents, queryTables, queryEngines string
 }
 
 func parseOptions(args []string) (*options, error) {
@@ -104,6 +107,7 @@ func parseOptions(args []string) (*options, error) {
 		return nil, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
 	o.Systems, o.Measures = strings.Split(l.systems, ","), strings.Split(l.measures, ",")
+	o.TableEvents = strings.Split(l.tableEvents, ",")
 	o.QueryTables = strings.Split(l.queryTables, ",")
 	o.QueryEngines = strings.Split(l.queryEngines, ",")
 	o.KorvetSettings = strings.Fields(l.settings)
@@ -165,7 +169,6 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.IntVar(&o.Warmup, "warmup", 1, "warm-up rounds of all systems, not counted; kcat, table and traffic need none")
 	flags.IntVar(&o.JVMWarmup, "jvm-warmup", 40,
 		"most rounds of a load that Kafka runs alone beforehand; they end when its CPU time levels off")
-	flags.IntVar(&o.TableRecords, "table-records", 1_500_000, "events in a round of the table measure")
 	flags.IntVar(&o.RestartRecords, "restart-records", 2_000_000, "records of 200 B that the restart measure stores")
 	flags.DurationVar(&o.QuietFor, "quiet-for", 15*time.Second,
 		"how long the restart measure waits after filling; 0 restarts straight after the burst, once it is on disk")
@@ -199,9 +202,23 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.previous, "previous-program", "", "binary of the system previous (default: built from the history)")
 	flags.StringVar(&o.redis, "redis-program", "", "redis-server (default: from PATH, else valkey-server)")
 	flags.IntVar(&o.ports, "ports", 21700, "first of the loopback ports that are used")
+	defineTableFlags(flags, o, l)
 	defineQueryFlags(flags, o, l)
 	o.Steady.defineFlags(flags)
 	return flags
+}
+
+func defineTableFlags(flags *flag.FlagSet, o *options, l *lists) {
+	flags.IntVar(&o.TableRecords, "table-records", 1_500_000, "events in a round of the table measure")
+	flags.StringVar(&l.tableEvents, "table-events", strings.Join(eventKindNames(), ","), "events of the table measure")
+	flags.StringVar(&o.TableFormat, "table-format", "auto", "kind of korvet's table in the table measure: auto or json")
+	flags.StringVar(&o.PreviousFormat, "previous-table-format", "json", "the same for the system previous")
+}
+
+func (o *options) validateTable() error {
+	return errors.Join(
+		onlyKnown("kind of events", o.TableEvents, eventKindNames()),
+		onlyKnown("table format", []string{o.TableFormat, o.PreviousFormat}, []string{"auto", "json"}))
 }
 
 func defineQueryFlags(flags *flag.FlagSet, o *options, l *lists) {
@@ -245,7 +262,7 @@ func (o *options) complete() error {
 	if err := onlyKnown("aof", []string{o.AOF}, []string{"off", "everysec", "always"}); err != nil {
 		return err
 	}
-	if err := errors.Join(o.validateQueries(), o.Steady.validate(), o.validateLZ4()); err != nil {
+	if err := errors.Join(o.validateTable(), o.validateQueries(), o.Steady.validate(), o.validateLZ4()); err != nil {
 		return err
 	}
 	if o.GroupMembers < 1 || o.IdleGroups < 1 || o.CommitRate < 1 || o.GroupsFor < time.Second ||

@@ -16,6 +16,8 @@ type scenario struct {
 	Groups     int `json:"groups,omitempty"`
 	Members    int `json:"members,omitempty"` // of one group
 
+	Events string `json:"events,omitempty"` // of the table measure
+
 	Engine string `json:"engine,omitempty"`
 	Table  string `json:"table,omitempty"`
 	Query  string `json:"query,omitempty"`
@@ -27,6 +29,8 @@ func (s scenario) String() string {
 		return "-"
 	case s.Query != "":
 		return fmt.Sprintf("%s, %s table, %s", s.Engine, s.Table, s.Query)
+	case s.Events != "":
+		return fmt.Sprintf("%s events of %d B, %s", s.Events, s.Size, counted(s.Partitions, "partition"))
 	case s.Members > 0:
 		return counted(s.Members, "member")
 	case s.Groups > 0 && s.Partitions > 0:
@@ -40,6 +44,8 @@ func (s scenario) String() string {
 // slug formats the scenario for use in a file name.
 func (s scenario) slug() string {
 	switch {
+	case s.Events != "":
+		return s.Events
 	case s.Members > 0:
 		return fmt.Sprintf("%dm", s.Members)
 	case s.Groups > 0:

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,18 +19,12 @@ import (
 // The table measure is korvet's main job: kcat sends JSON events, and the clock stops when all of them are committed
 // in typed columns of an Iceberg table. Kafka does that job with Iceberg's Connect sink. A round of korvet ends
 // before its first merge is due, and the sink never merges.
-
-var tableShape = scenario{Size: load.ClickBytes, Partitions: 12, Producers: 1}
+//
+// After the last acknowledgement, a system works off its backlog and then idles until its commit is due. A producer that
+// went on would fill that time, so the steady rate leaves it out.
 
 // primingEvents are sent to a new system before the clock starts, so that creating the table is not measured.
 const primingEvents = 1000
-
-// clicks is a file of input for kcat.
-type clicks struct {
-	path   string
-	events int64
-	bytes  int64
-}
 
 func (r *runner) runTable(ctx context.Context) error {
 	if !r.wanted["table"] {
@@ -57,15 +52,30 @@ func (r *runner) runTable(ctx context.Context) error {
 		}
 	}
 
-	priming, err := r.writeClicks(primingEvents)
+	for _, kind := range eventKinds {
+		if !slices.Contains(r.TableEvents, kind.name) {
+			continue
+		}
+		if err := r.compareTables(ctx, lakes, kind); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compareTables runs all rounds of one kind of events. The kinds do not take turns, because each has its own Connect
+// worker, which must stay warm.
+func (r *runner) compareTables(ctx context.Context, lakes []system.System, kind eventKind) error {
+	priming, err := r.writeEvents(kind, primingEvents)
 	if err != nil {
 		return err
 	}
-	input, err := r.writeClicks(r.TableRecords)
+	input, err := r.writeEvents(kind, r.TableRecords)
 	if err != nil {
 		return err
 	}
-	return r.compare(ctx, lakes, workload{"table", tableShape, func(m *measurement, ctx context.Context) error {
+
+	return r.compare(ctx, lakes, workload{"table", kind.shape(), func(m *measurement, ctx context.Context) error {
 		return m.table(ctx, priming, input)
 	}})
 }
@@ -93,22 +103,7 @@ func (r *runner) installConnect(ctx context.Context, kafka *system.Kafka) (*syst
 	return &system.Connect{Kafka: kafka, ClassPath: classPath, RESTPort: port}, err
 }
 
-func (r *runner) writeClicks(events int) (clicks, error) {
-	file, err := os.CreateTemp(r.dir, "clicks-")
-	if err != nil {
-		return clicks{}, err
-	}
-	defer file.Close()
-
-	// Without the sync, the kernel would write the file during a measurement.
-	if err := errors.Join(load.WriteClicks(file, events), file.Sync()); err != nil {
-		return clicks{}, fmt.Errorf("write kcat's input: %w", err)
-	}
-	size, err := diskUsage(file.Name())
-	return clicks{path: file.Name(), events: int64(events), bytes: size}, err
-}
-
-func (m *measurement) table(ctx context.Context, priming, input clicks) error {
+func (m *measurement) table(ctx context.Context, priming, input eventFile) error {
 	m.progress("%-7s %-8s %s", m.name, "table", m.shape)
 	lake := m.system.(system.Lake)
 	before, err := m.primeTable(ctx, lake, priming)
@@ -137,47 +132,52 @@ func (m *measurement) table(ctx context.Context, priming, input clicks) error {
 }
 
 // primeTable returns the table's state once it has rows.
-func (m *measurement) primeTable(ctx context.Context, lake system.Lake, priming clicks) (tableState, error) {
+func (m *measurement) primeTable(ctx context.Context, lake system.Lake, priming eventFile) (tableState, error) {
 	create := func(topic string, partitions int32, settings map[string]*string) error {
 		return load.CreateTopic(ctx, lake.Address(), topic, partitions, 1, settings)
 	}
-	if err := lake.StartTable(create, int32(m.shape.Partitions)); err != nil {
+	if err := lake.StartTable(create, priming.kind.name, int32(m.shape.Partitions)); err != nil {
 		return tableState{}, err
 	}
 
-	state, err := loadTable(ctx, lake)
+	state, err := loadTable(ctx, lake, priming.kind)
 	if err != nil || state.rows > 0 {
 		return state, err
 	}
 	if err := priming.send(ctx, lake); err != nil {
 		return state, err
 	}
-	return awaitRows(ctx, lake, priming.events)
+	return awaitRows(ctx, lake, priming.kind, priming.events)
 }
 
 // timeTable sends the input and waits until the table has the given rows. A counted round lasts for another commit
 // interval, so that it pays for the work that follows a commit, and notices rows that are committed twice.
-func (m *measurement) timeTable(ctx context.Context, lake system.Lake, input clicks, rows int64) (tableState, error) {
+func (m *measurement) timeTable(ctx context.Context, lake system.Lake, input eventFile, rows int64) (tableState, error) {
 	began := time.Now()
 	if err := input.send(ctx, lake); err != nil {
 		return tableState{}, err
 	}
 	acknowledged := time.Now()
 
-	state, err := awaitRows(ctx, lake, rows)
+	stopIdle := watchIdle(func() float64 { return totalCPU(m.processes()) })
+	state, err := awaitRows(ctx, lake, input.kind, rows)
+	idle := stopIdle()
 	if err != nil || !m.counted {
 		return state, err
 	}
-	m.add("table.rate", float64(input.events)/time.Since(began).Seconds())
+
+	took := time.Since(began)
+	m.add("table.rate", float64(input.events)/took.Seconds())
+	m.add("table.steady", float64(input.events)/(took-idle).Seconds())
 	m.add("table.tail", time.Since(acknowledged).Seconds())
 
 	if err := wait(ctx, system.CommitInterval); err != nil {
 		return state, err
 	}
-	return awaitRows(ctx, lake, rows)
+	return awaitRows(ctx, lake, input.kind, rows)
 }
 
-func (m *measurement) addTableCost(cost *cost, input clicks) error {
+func (m *measurement) addTableCost(cost *cost, input eventFile) error {
 	gigabytes := float64(input.bytes) / 1e9
 	var seconds, resident float64
 	err := cost.stop(func(program string, cpu float64, peak int64) {
@@ -192,18 +192,10 @@ func (m *measurement) addTableCost(cost *cost, input clicks) error {
 	return err
 }
 
-func (c clicks) send(ctx context.Context, to system.System) error {
-	out, err := exec.CommandContext(ctx, "kcat", "-P", "-b", to.Address(), "-t", system.LakeTopic, "-K|", "-z", "lz4",
-		"-X", "enable.idempotence=true", "-l", c.path).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("kcat: %w: %s", err, out)
-	}
-	return nil
-}
-
 func tableMetrics() []metric {
 	all := []metric{
 		{"table.rate", "from kcat to a table, rows committed", perSecond, false},
+		{"table.steady", "to a table: steady rate, without the idle wait for the last commit", perSecond, false},
 		{"table.tail", "to a table: from the last acknowledgement to the last commit", seconds, false},
 		{"table.cpu", "to a table: CPU per GB, all processes", seconds, false},
 		{"table.resident", "to a table: peak resident memory, all processes", megabytes, false},
@@ -218,8 +210,16 @@ func tableMetrics() []metric {
 	return all
 }
 
-// table compares both layouts with Kafka and its sink.
+// table compares both layouts with Kafka and its sink, and the batch layout with the last release.
 func (j *targetSet) table() {
-	j.overKafka(subject{"table.rate", "default", tableShape}, 1)
-	j.overKafka(subject{"table.rate", "default-batch", tableShape}, 2.5)
+	flat := flatEvents.shape()
+	j.overKafka(subject{"table.rate", "default", flat}, 1)
+	j.overKafka(subject{"table.rate", "default-batch", flat}, 2.5)
+	j.overKafka(subject{"table.rate", "default-batch", nestedEvents.shape()}, 2.5)
+
+	now, measured := j.median("default-batch", "table.rate", flat)
+	released, _ := j.median("default-batch"+system.PreviousSuffix, "table.rate", flat)
+	if measured && released > 0 {
+		j.add(fmt.Sprintf("default-batch: table.rate, %s", flat), now/released, 1, true, "of the last release")
+	}
 }

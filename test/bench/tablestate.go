@@ -7,23 +7,35 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
 
-	"github.com/korvet-io/korvet/test/bench/load"
 	"github.com/korvet-io/korvet/test/bench/system"
 )
 
 // tableState describes the current snapshot of an Iceberg table. It is zero if there is no table.
 type tableState struct {
 	rows, bytes int64
-	columns     []string
+	columns     map[string]string // the types by name; a nested one is struct, list or map
 }
 
-func loadTable(ctx context.Context, lake system.Lake) (tableState, error) {
-	text, err := lake.TableMetadata(ctx)
+// columnType is the name of a primitive Iceberg type, or the kind of a nested one.
+type columnType string
+
+func (c *columnType) UnmarshalJSON(text []byte) error {
+	if text[0] == '"' {
+		return json.Unmarshal(text, (*string)(c))
+	}
+
+	var nested struct{ Type string }
+	err := json.Unmarshal(text, &nested)
+	*c = columnType(nested.Type)
+	return err
+}
+
+func loadTable(ctx context.Context, lake system.Lake, kind eventKind) (tableState, error) {
+	text, err := lake.TableMetadata(ctx, kind.name)
 	if err != nil || text == nil {
 		return tableState{}, err
 	}
@@ -40,7 +52,12 @@ func parseTable(text []byte) (state tableState, err error) {
 				Bytes int64 `json:"total-files-size,string"`
 			}
 		}
-		Schemas []struct{ Fields []struct{ Name string } }
+		Schemas []struct {
+			Fields []struct {
+				Name string
+				Type columnType
+			}
+		}
 	}
 	if err := json.Unmarshal(text, &metadata); err != nil {
 		return state, fmt.Errorf("read table metadata: %w", err)
@@ -52,37 +69,48 @@ func parseTable(text []byte) (state tableState, err error) {
 			state.bytes = snapshot.Summary.Bytes
 		}
 	}
+
+	state.columns = map[string]string{}
 	for _, schema := range metadata.Schemas {
 		for _, field := range schema.Fields {
-			state.columns = append(state.columns, field.Name)
+			state.columns[field.Name] = string(field.Type)
 		}
 	}
 	return state, nil
 }
 
-// check fails unless the table has exactly the given rows, and a column for each field of the events.
-func (s tableState) check(rows int64) error {
+// check fails unless the table has exactly the given rows, and a column for each field of the events. If isTyped is set,
+// times and nested values must have their types too.
+func (s tableState) check(kind eventKind, rows int64, isTyped bool) error {
 	if s.rows != rows {
 		return fmt.Errorf("the table has %d rows, but %d were sent", s.rows, rows)
 	}
-	for field := range strings.FieldsSeq(load.ClickFields) {
-		if !slices.Contains(s.columns, field) {
-			return fmt.Errorf("the table has no column %s", field)
+
+	for column := range strings.FieldsSeq(kind.columns) {
+		name, wanted, _ := strings.Cut(column, ":")
+		switch got := s.columns[name]; {
+		case got == "":
+			return fmt.Errorf("the table has no column %s", name)
+		case isTyped && got != wanted:
+			return fmt.Errorf("the column %s has the type %s, and not %s", name, got, wanted)
 		}
 	}
 	return nil
 }
 
 // awaitRows waits until the table has the given rows, and checks it.
-func awaitRows(ctx context.Context, lake system.Lake, rows int64) (tableState, error) {
+func awaitRows(ctx context.Context, lake system.Lake, kind eventKind, rows int64) (tableState, error) {
+	korvet, isKorvet := lake.(*system.Default)
+	isTyped := isKorvet && korvet.TableFormat == "auto"
+
 	deadline := time.Now().Add(tierTimeout)
 	for {
-		state, err := loadTable(ctx, lake)
+		state, err := loadTable(ctx, lake, kind)
 		if err != nil {
 			return state, err
 		}
 		if state.rows >= rows || time.Now().After(deadline) {
-			return state, state.check(rows)
+			return state, state.check(kind, rows, isTyped)
 		}
 		if err := wait(ctx, 100*time.Millisecond); err != nil {
 			return state, err

@@ -9,10 +9,12 @@ import (
 	"time"
 )
 
-// ClickFields names the fields of an event of WriteClicks, and ClickBytes is about its size with its key.
+// ClickColumns lists the fields of an event of WriteClicks with their Iceberg types, and ClickBytes is about its size with
+// its key.
 const (
-	ClickFields = "event_id event_time customer_id country event_type session_id page user_agent quantity amount"
-	ClickBytes  = 300
+	ClickColumns = "event_id:string event_time:timestamptz customer_id:string country:string event_type:string " +
+		"session_id:string page:string user_agent:string quantity:long amount:double"
+	ClickBytes = 300
 )
 
 var (

@@ -18,7 +18,8 @@ type Connect struct {
 	RESTPort  int
 
 	worker  *process
-	version int // of the newest metadata file seen
+	topic   string // that the worker reads
+	version int    // of the newest metadata file seen
 }
 
 // The sink sees a request to commit only when its poll returns, which the flush interval bounds on an idle topic.
@@ -33,10 +34,11 @@ value.converter.schemas.enable=false
 `
 
 // Tasks that are still starting miss the first request to commit, which would otherwise wait for 30 s.
-const sinkProperties = `name=sink
+const sinkProperties = `name=sink-%[2]s
 connector.class=org.apache.iceberg.connect.IcebergSinkConnector
-tasks.max=%d
-topics=%s
+tasks.max=%[1]d
+topics=%[2]s
+iceberg.control.topic=control-%[2]s
 iceberg.tables=bench.%[2]s
 iceberg.tables.auto-create-enabled=true
 iceberg.catalog.type=hadoop
@@ -47,17 +49,21 @@ iceberg.kafka.bootstrap.servers=%s
 `
 
 // StartTable implements Lake. The sink gets a task for each core.
-func (c *Connect) StartTable(create CreateTopic, partitions int32) error {
-	if c.worker != nil {
+func (c *Connect) StartTable(create CreateTopic, topic string, partitions int32) error {
+	if c.worker != nil && c.topic == topic {
 		return nil
 	}
 
+	c.StopWorker()
+	c.topic = topic
+	c.version = 0
+
 	tasks := min(runtime.NumCPU(), int(partitions))
 	worker := fmt.Appendf(nil, workerProperties, c.Address(), local(c.RESTPort), c.path("connect.offsets"))
-	sink := fmt.Appendf(nil, sinkProperties, tasks, LakeTopic, c.path("lake"), CommitInterval.Milliseconds(), c.Address())
+	sink := fmt.Appendf(nil, sinkProperties, tasks, topic, c.path("lake"), CommitInterval.Milliseconds(), c.Address())
 	err := errors.Join(
-		create(LakeTopic, partitions, nil),
-		create("control-iceberg", 1, nil),
+		create(topic, partitions, nil),
+		create("control-"+topic, 1, nil),
 		os.WriteFile(c.path("worker.properties"), worker, 0o644),
 		os.WriteFile(c.path("sink.properties"), sink, 0o644))
 	if err != nil {
@@ -73,7 +79,7 @@ func (c *Connect) StartTable(create CreateTopic, partitions int32) error {
 func (c *Connect) path(name string) string { return filepath.Join(c.Dir, name) }
 
 // TableMetadata implements Lake. The Hadoop catalog commits by renaming a file to the next version.
-func (c *Connect) TableMetadata(context.Context) ([]byte, error) {
+func (c *Connect) TableMetadata(_ context.Context, topic string) ([]byte, error) {
 	select {
 	case <-c.worker.exited:
 		return nil, fmt.Errorf("the Connect worker ended: %s", c.worker.logTail())
@@ -81,7 +87,7 @@ func (c *Connect) TableMetadata(context.Context) ([]byte, error) {
 	}
 
 	for {
-		_, err := os.Stat(c.metadataFile(c.version + 1))
+		_, err := os.Stat(c.metadataFile(topic, c.version+1))
 		switch {
 		case err == nil:
 			c.version++
@@ -90,13 +96,13 @@ func (c *Connect) TableMetadata(context.Context) ([]byte, error) {
 		case c.version == 0:
 			return nil, nil
 		default:
-			return os.ReadFile(c.metadataFile(c.version))
+			return os.ReadFile(c.metadataFile(topic, c.version))
 		}
 	}
 }
 
-func (c *Connect) metadataFile(version int) string {
-	return c.path(fmt.Sprintf("lake/bench/%s/metadata/v%d.metadata.json", LakeTopic, version))
+func (c *Connect) metadataFile(topic string, version int) string {
+	return c.path(fmt.Sprintf("lake/bench/%s/metadata/v%d.metadata.json", topic, version))
 }
 
 // DataDir implements Lake.

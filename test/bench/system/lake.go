@@ -10,20 +10,17 @@ import (
 	"time"
 )
 
-const (
-	// LakeTopic is the topic whose JSON values a Lake writes to a table.
-	LakeTopic = "events"
-	// CommitInterval is the sink's commit interval, and korvet's target lag.
-	CommitInterval = 3 * time.Second
-)
+// CommitInterval is the sink's commit interval, and korvet's target lag.
+const CommitInterval = 3 * time.Second
 
-// Lake is a system that writes LakeTopic to typed columns of an Iceberg table in a directory.
+// Lake is a system that writes a topic's JSON values to typed columns of an Iceberg table in a directory.
 type Lake interface {
 	System
-	// StartTable makes the open system write the table, unless it already does. It creates its topics with create.
-	StartTable(create CreateTopic, partitions int32) error
+	// StartTable makes the open system write a topic's table, unless it already does. It may stop writing any other. It
+	// creates its topics with create.
+	StartTable(create CreateTopic, topic string, partitions int32) error
 	// TableMetadata returns the table's current metadata file, or nil if there is no table yet.
-	TableMetadata(ctx context.Context) ([]byte, error)
+	TableMetadata(ctx context.Context, topic string) ([]byte, error)
 	// DataDir holds the log and the table.
 	DataDir() string
 }
@@ -32,19 +29,19 @@ type Lake interface {
 type CreateTopic func(topic string, partitions int32, settings map[string]*string) error
 
 // StartTable implements Lake.
-func (d *Default) StartTable(create CreateTopic, partitions int32) error {
+func (d *Default) StartTable(create CreateTopic, topic string, partitions int32) error {
 	settings := map[string]*string{
 		"remote.storage.enable":                new("true"),
-		"remote.storage.iceberg.value.format":  new("json"),
+		"remote.storage.iceberg.value.format":  new(d.TableFormat),
 		"remote.storage.iceberg.target.lag.ms": new(strconv.FormatInt(CommitInterval.Milliseconds(), 10)),
 	}
 	maps.Copy(settings, d.TopicSettings())
-	return create(LakeTopic, partitions, settings)
+	return create(topic, partitions, settings)
 }
 
 // TableMetadata implements Lake. It asks the REST catalog.
-func (d *Default) TableMetadata(ctx context.Context) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, d.URL("/iceberg/v1/namespaces/korvet/tables/"+LakeTopic), nil)
+func (d *Default) TableMetadata(ctx context.Context, topic string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, d.URL("/iceberg/v1/namespaces/korvet/tables/"+topic), nil)
 	if err != nil {
 		return nil, err
 	}

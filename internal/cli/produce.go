@@ -43,7 +43,8 @@ Files are checked first, also against the types of the topic's table, and nothin
 failure in a pipe or while sending, the command prints the --resume option that continues without duplicates.
 
 With --format csv or --format documents, each row of a CSV or JSON file becomes a JSON object. It is encoded with the
-schema of --subject, or with the topic's own if its table or validation uses one.`,
+schema of --subject, or with the topic's own if its table or validation uses one. For a topic with --table auto,
+CSV dates that have only one reading are sent as ISO 8601, and NULL without quotes is null.`,
 		Example: `  echo hello | korvet produce greetings
   korvet produce orders --file orders.txt --key-separator : --header source=import
   korvet produce trips --file trips.csv --format csv --key-field id
@@ -106,6 +107,11 @@ func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error
 		return err
 	}
 	defer p.client.Close()
+
+	mayBecomeAuto := f.dryRun && !p.destination.hasColumns() // A dry run then shows the columns of an auto table.
+	if err := f.input.csv.validateFor(p.destination.isAuto() || mayBecomeAuto); err != nil {
+		return usageError{err}
+	}
 
 	f.useNamedSubjects(p.destination.subjects())
 	if err := f.useTopicSchemas(ctx, e, p); err != nil {

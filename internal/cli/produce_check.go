@@ -108,16 +108,17 @@ func (l *fileLoad) openTable(ctx context.Context, d destination) {
 		l.env.warn("the topic does not exist or you may not read its settings, so its limits and types are not checked")
 	}
 	if !d.hasColumns() && l.dryRun && l.input.readsRows() {
-		format := "json"
+		format := "auto"
 		if topic.Encoders.Value != nil {
 			format = "schema"
 		}
 		l.env.warn("no typed table was found, so the columns are those of a new topic with --table " + format)
-		topic.Settings = destination{"remote.storage.iceberg.value.format": format}
+		topic.Settings = destination{"remote.storage.enable": "true", "remote.storage.iceberg.value.format": format}
 	} else if !d.hasColumns() {
 		return
 	}
 
+	l.input.csv.Auto = destination(topic.Settings).isAuto() && topic.Encoders.Value == nil
 	l.table = tablecheck.New(topic, l.input.warnOnce)
 	if !d.hasColumns() || !l.readsTable() {
 		return

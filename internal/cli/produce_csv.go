@@ -63,8 +63,6 @@ func (f *csvFlags) validate(format string, changed func(string) bool) error {
 		return errors.New("only one of --text-column, --number-column and --date-column can name a column")
 	case f.dateOrder != "" && f.DateOrder == 0:
 		return fmt.Errorf("--date-order must be dmy, mdy or ymd, not %q", f.dateOrder)
-	case f.dateOrder != "" && len(f.DateColumns) == 0:
-		return errors.New("--date-order needs --date-column")
 	}
 
 	f.ExactStart = changed("skip-lines")
@@ -74,6 +72,14 @@ func (f *csvFlags) validate(format string, changed func(string) bool) error {
 	}
 	if f.decimalMark != "" {
 		f.DecimalMark = f.decimalMark[0]
+	}
+	return nil
+}
+
+// validateFor checks the flags whose meaning depends on the topic.
+func (f *csvFlags) validateFor(isAuto bool) error {
+	if f.dateOrder != "" && len(f.DateColumns) == 0 && !isAuto {
+		return errors.New("--date-order needs --date-column, unless the topic has --table auto")
 	}
 	return nil
 }

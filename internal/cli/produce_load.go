@@ -70,6 +70,10 @@ func (l *fileLoad) isTyped() bool {
 
 // read passes on the records of one input. doing is the text of the status line.
 func (l *fileLoad) read(s *source, doing func() string, each func(line int, r *kgo.Record) error) error {
+	if err := l.useSurvey(s); err != nil {
+		return fmt.Errorf("%s%w", s.prefix, err)
+	}
+
 	l.status.follow(func() string { return doing() + s.shareRead() })
 	l.input.prefix = s.prefix
 	defer func() { l.input.prefix = "" }()
@@ -81,6 +85,23 @@ func (l *fileLoad) read(s *source, doing func() string, each func(line int, r *k
 	if err != nil {
 		return fmt.Errorf("%s%w", s.prefix, err)
 	}
+	return nil
+}
+
+// useSurvey has all rows of a CSV file decide the types for an auto table, instead of the first ones. It reads the file for
+// that on the first call.
+func (l *fileLoad) useSurvey(s *source) error {
+	csv := &l.input.csv
+	if s.survey == nil && s.isFile() && csv.Auto && l.input.format == "csv" {
+		l.status.follow(func() string { return "finding the types" + s.shareRead() })
+		in, err := s.rewind()
+		if err != nil {
+			return err
+		}
+		s.survey = csv.TakeSurvey(in, l.input.checkSize)
+	}
+
+	csv.Survey = s.survey
 	return nil
 }
 

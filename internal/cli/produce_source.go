@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"sync/atomic"
+
+	"github.com/korvet-io/korvet/internal/cli/rows"
 )
 
 // source is one input of korvet produce. A regular file can be read twice, and so is checked before it is sent.
@@ -19,6 +21,8 @@ type source struct {
 	info  os.FileInfo // of file, before the check
 	start int64       // standard input may have been read in part
 	read  atomic.Int64
+
+	survey *rows.Survey // of a CSV file for an auto table, once it is taken
 }
 
 type sources []*source

@@ -55,6 +55,8 @@ func (d destination) hasColumns() bool {
 	return isTyped || isUnwrapped || d.table("columns") != ""
 }
 
+func (d destination) isAuto() bool { return d.table("value.format") == "auto" }
+
 // expectsSchema reports whether the topic's table or its validation asks for keys or values with a registered schema.
 func (d destination) expectsSchema(part schema.Part) bool {
 	validated := []string{string(part), "both", "registered"}

@@ -18,7 +18,8 @@ import (
 type row struct {
 	line         int
 	cells        []string
-	unterminated bool // the input ends without a line end
+	nulls        []int // the positions of the cells that a database writes for null
+	unterminated bool  // the input ends without a line end
 }
 
 // cellReader splits CSV into rows of UTF-8 cells, and skips those that are blank.
@@ -40,7 +41,8 @@ func newCellReader(in io.Reader, d dialect, sink Sink) *cellReader {
 func (r *cellReader) next() (row, error) {
 	for {
 		r.lines.text = r.lines.text[:0]
-		cells, err := r.parser.Read()
+		parser := r.parser
+		cells, err := parser.Read()
 		if r.lines.failure != nil {
 			err = r.lines.failure // The parser may have blamed the incomplete line instead.
 		}
@@ -49,7 +51,7 @@ func (r *cellReader) next() (row, error) {
 		case err == io.EOF:
 			return row{}, err
 		case errors.Is(err, csv.ErrBareQuote):
-			cells, err = r.parseBareQuotes()
+			parser, cells, err = r.parseBareQuotes()
 		case errors.Is(err, csv.ErrQuote):
 			err = errQuote
 		}
@@ -61,7 +63,8 @@ func (r *cellReader) next() (row, error) {
 		}
 
 		if filledWidth(cells) > 0 {
-			return row{line: r.lines.start, cells: cells, unterminated: r.lines.ended}, nil
+			nulls := findNulls(parser, r.lines.text, cells)
+			return row{line: r.lines.start, cells: cells, nulls: nulls, unterminated: r.lines.ended}, nil
 		}
 	}
 }
@@ -70,7 +73,7 @@ var errQuote = errors.New(`a quoted cell lacks its closing quote, or has a quote
 
 // parseBareQuotes reads the row again, and allows a quote within an unquoted cell, as in 5" disk. The parser's lazy mode
 // cannot be used throughout, because it silently joins all rows after a quote that is not closed.
-func (r *cellReader) parseBareQuotes() ([]string, error) {
+func (r *cellReader) parseBareQuotes() (*csv.Reader, []string, error) {
 	text := bytes.TrimSuffix(r.lines.text, []byte("\n"))
 	parser := r.newParser(bytes.NewReader(slices.Concat(text, []byte("\n\n"))))
 	parser.LazyQuotes = true
@@ -78,9 +81,9 @@ func (r *cellReader) parseBareQuotes() ([]string, error) {
 
 	passedRowEnd := parser.InputOffset() > int64(len(text)+1)
 	if err != nil || passedRowEnd {
-		return nil, errQuote
+		return nil, nil, errQuote
 	}
-	return cells, nil
+	return parser, cells, nil
 }
 
 // decode converts cells from Windows-1252, in which Excel saves CSV in Western countries, unless the file is UTF-8.

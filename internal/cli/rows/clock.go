@@ -11,6 +11,7 @@ type clock struct {
 	hasTime, hasZone      bool
 	sinceMidnight, offset time.Duration
 	fraction              string // the digits after the seconds
+	evident               bool   // it has seconds, AM or PM
 	sortable              bool   // the hour has two digits, and counts to 24
 }
 
@@ -20,6 +21,7 @@ func parseClock(text string) (c clock, ok bool) {
 	minutes, text := cutDigits(strings.TrimPrefix(text, ":"))
 	seconds := "00"
 	if rest, found := strings.CutPrefix(text, ":"); found {
+		c.evident = true
 		seconds, text = cutDigits(rest)
 		if strings.HasPrefix(text, ".") || strings.HasPrefix(text, ",") {
 			c.fraction, text = cutDigits(text[1:])
@@ -36,6 +38,7 @@ func parseClock(text string) (c clock, ok bool) {
 		return c, false
 	}
 	if countsTo12 {
+		c.evident = true
 		hour %= 12
 		if text[0] == 'P' {
 			hour += 12

@@ -44,11 +44,18 @@ type column struct {
 	stated   codec.Kinds // by a schema or a flag; if it is empty, the kind is inferred
 	inferred codec.Kinds // none at first, then Number or Boolean, and Text for good once a cell is anything else
 
+	firstMisfit *misfit // the cell that has made the column text
+	// keepsKind sends only a misfit itself as text. An auto table would take the numbers below it for odd values too.
+	keepsKind            bool
+	takesLongs           bool // an integer above 2^53 is a number, unless the column has fractions
+	sawLong, sawFraction bool
+
 	mark         byte // the decimal mark that the user or a cell has settled, or 0
 	assumedMark  byte // the one that the rest of the file suggests, or 0
 	commaIsList  bool // "1,2" does not settle the mark
 	fractions    fractions
 	sawNullAlias bool
+	sawNullText  bool
 	unit         string      // of the amounts so far
 	dates        *dateColumn // nil unless the cells are converted to dates
 }
@@ -72,14 +79,19 @@ func (c *column) appendCell(out []byte, line int, cell string) ([]byte, error) {
 	}
 
 	value, err := c.infer(out, trimmed)
-	if err == nil && c.fractions.areCodes() {
+	if err == nil && c.fractions.areCodes() && !c.keepsKind {
 		err = errVersion
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+		return value, nil
+	case c.keepsKind && c.inferred != 0:
+		c.sink.Warn("odd "+c.name, fmt.Sprintf("line %d: column %q: %.40q %v, so the table may have null for it; %s keeps "+
+			"the whole column as text", line, c.name, trimmed, err, Option("--text-column", c.name)))
+	default:
 		c.becomeText(line, trimmed, err)
-		return appendString(out, cell), nil
 	}
-	return value, nil
+	return appendString(out, cell), nil
 }
 
 // learn infers the kind from the first rows before any is sent, so that 10115 is text if 01067 follows it.
@@ -157,12 +169,28 @@ func (c *column) infer(out []byte, text string) ([]byte, error) {
 		return nil, errOtherKind
 	case err != nil:
 		return nil, err
-	case n.isCode():
+	case !c.staysExact(&n):
 		return nil, errCode
 	case c.mark != ',':
 		c.fractions.add(n)
 	}
 	return n.appendJSON(out), c.keepKind(codec.Number)
+}
+
+// staysExact reports whether the column can take a number without losing anything of it, or of those above it.
+func (c *column) staysExact(n *number) bool {
+	if n.isCode() {
+		isLong := c.takesLongs && n.isLong() && !c.sawFraction
+		c.sawLong = c.sawLong || isLong
+		return isLong
+	}
+
+	hasFraction := n.fraction != "" || n.exponent != ""
+	if hasFraction && c.sawLong {
+		return false
+	}
+	c.sawFraction = c.sawFraction || hasFraction
+	return true
 }
 
 func (c *column) keepKind(kind codec.Kinds) error {
@@ -186,6 +214,7 @@ func (c *column) becomeText(line int, text string, cause error) {
 	}
 
 	c.inferred = codec.Text
+	c.firstMisfit = &misfit{line, text, cause}
 	if c.sink.BecameText != nil {
 		c.sink.BecameText(c.name, line, text)
 	}

@@ -91,6 +91,18 @@ func TestACodeAfterTheSampleStaysExact(t *testing.T) {
 	}
 }
 
+func TestADatabasesNullInTextGetsAWarning(t *testing.T) {
+	expect(t, CSV{}.Read, "a,b,c,d\n\"x\",NULL,1,\"NULL\"\nNULL,y,2,z",
+		`2{"a":"x","b":"NULL","c":1,"d":"NULL"} 3{"a":"NULL","b":"y","c":2,"d":"z"}`,
+		`NULL stays text in "b", "a"; if it stands for no value, pass --missing-value NULL`)
+	expect(t, CSV{MissingValues: []string{"NULL"}}.Read, "a,b\nx,y\nNULL,z", `2{"a":"x","b":"y"} 3{"a":null,"b":"z"}`, "")
+
+	got := readAll(t, CSV{}.Read, strings.NewReader("v\n"+strings.Repeat("x\n", sampleRows)+`\N`))
+	if want := `warning: \N stays text in "v"; if it stands for no value, pass --missing-value '\N'`; got.messages != want {
+		t.Errorf("after the sample: %s", got.messages)
+	}
+}
+
 func TestOptionsOverrideWhatIsInferred(t *testing.T) {
 	typed := CSV{TextColumns: []string{"a"}, NumberColumns: []string{"b"}}
 	expect(t, typed.Read, "a,b\n1.10,007\n,1E5\n1,x", `2{"a":"1.10","b":7} 3{"a":null,"b":1E5}`, `error: line 4: column "b"`)

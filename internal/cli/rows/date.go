@@ -36,6 +36,7 @@ type moment struct {
 	// spelledOut means that the spelling shows the order whatever other cells have, as in 2026-01-31 and 31 Jan 2026.
 	spelledOut bool
 	dotted     bool
+	lacksDay   bool // as in Jan 2026
 }
 
 // parseMoment accepts only dates that exist in at least one order.
@@ -85,6 +86,7 @@ func (m *moment) splitDate(text string) bool {
 	switch hasName := month != ""; {
 	case hasName && len(numbers) == 1 && len(first) == 4:
 		m.parts = [3]string{first, month, "1"}
+		m.lacksDay = true
 	case hasName && len(numbers) == 2 && len(first) == 4:
 		m.parts = [3]string{first, month, numbers[1]}
 	case hasName && len(numbers) == 2:

@@ -10,6 +10,7 @@ type dateColumn struct {
 	orders       DateOrder // those that fit every cell so far
 	beforeTime   byte
 	sawShortYear bool
+	guessed      bool // no option names the column, so a cell in ISO 8601, or one that is no date, stays as it is
 }
 
 // narrow rules out the orders in which a date does not exist, unless none would remain.
@@ -35,11 +36,20 @@ func (d *dateColumn) learn(sample []row, index int) {
 
 func (c *column) appendDate(out []byte, line int, cell string) ([]byte, error) {
 	text := strings.TrimSpace(cell)
-	m, ok := parseMoment(text)
-	if !ok && (text == "" || c.isNullAlias(line, text)) {
-		return c.appendStated(out, line, "")
+	if c.dates.guessed && isoMoment.MatchString(text) {
+		return appendString(out, text), nil
 	}
-	if !ok {
+
+	m, ok := parseMoment(text)
+	isMissing := !ok && (text == "" || c.isNullAlias(line, text))
+	switch {
+	case isMissing && c.dates.guessed:
+		return append(out, "null"...), nil
+	case isMissing:
+		return c.appendStated(out, line, "")
+	case c.dates.guessed && (!ok || !m.isPlainlyDate(text)):
+		return appendString(out, cell), nil
+	case !ok:
 		return nil, c.refuse(text, errNoDate)
 	}
 

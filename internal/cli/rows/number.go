@@ -122,6 +122,12 @@ func (n *number) isCode() bool {
 	return err != nil || value > maxExactInteger
 }
 
+// isLong reports whether the number is a plain integer of 64 bits.
+func (n *number) isLong() bool {
+	_, err := strconv.ParseInt(n.sign+n.whole, 10, 64)
+	return err == nil && n.whole[0] != '0' && n.sign != "+" && n.fraction == "" && n.exponent == ""
+}
+
 // mayBeSpreadsheetDate recognizes days since 1900, such as 45293, and dates such as 20240102.
 func (n *number) mayBeSpreadsheetDate() bool { return len(n.whole) == 5 || len(n.whole) == 8 }
 

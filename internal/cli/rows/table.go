@@ -49,6 +49,9 @@ func (f CSV) newTable(header row, sink Sink) (*table, error) {
 
 func (f CSV) newColumn(name string, sink Sink) column {
 	c := column{name: name, label: append(appendString(nil, name), ':'), sink: sink, mark: f.DecimalMark}
+	c.takesLongs = f.Auto
+	c.keepsKind = f.Auto && f.Survey == nil && f.surveying == nil
+
 	beforeTime := byte(' ') // as in SQL's literals, with which the text is compared
 	if f.Accepts != nil {
 		c.stated = f.Accepts(name)
@@ -99,15 +102,24 @@ func (t *table) learn(sample []row, delimiter rune) {
 	}
 
 	for i := range t.columns {
-		c := &t.columns[i]
-		c.assumedMark = assumed
-		if c.stated == 0 {
-			c.learn(sample, i)
-		} else if c.dates != nil {
-			c.dates.learn(sample, i)
-		}
-		c.advise(sample, i)
+		t.columns[i].assumedMark = assumed
+		t.learnColumn(sample, i)
 	}
+	t.warnOfNullText(sample...)
+}
+
+func (t *table) learnColumn(sample []row, index int) {
+	c := &t.columns[index]
+	switch {
+	case c.stated == 0 && t.options.Auto && t.options.surveying == nil:
+		c.learnForAuto(sample, index, t.options.find(sample, index))
+		return
+	case c.stated == 0:
+		c.learn(sample, index)
+	case c.dates != nil:
+		c.dates.learn(sample, index)
+	}
+	c.advise(sample, index)
 }
 
 // repeatsHeader recognizes where a second file was appended.
@@ -160,8 +172,14 @@ func (t *table) pad(r *row) error {
 	return nil
 }
 
-// clearMissing empties the cells that the user has named as missing values.
+// clearMissing empties the cells that the user has named as missing values, and for an auto table a database's nulls.
 func (t *table) clearMissing(r row) {
+	if t.options.Auto {
+		for _, i := range r.nulls {
+			r.cells[i] = ""
+		}
+	}
+
 	for _, missing := range t.options.MissingValues {
 		for i, cell := range r.cells {
 			if strings.TrimSpace(cell) == missing {
@@ -220,5 +238,10 @@ func (t *table) convert(r row) error {
 		}
 	}
 	t.object = append(bytes.TrimSuffix(object, []byte(",")), '}')
+
+	t.warnOfNullText(r)
+	if survey := t.options.surveying; survey != nil {
+		survey.add(t, r)
+	}
 	return nil
 }

@@ -29,3 +29,9 @@ func InstalledDuckDB(t testing.TB) string {
 	}
 	return filepath.Join(install(t, "readers", "cli"), "duckdb")
 }
+
+// TPCHExtension installs DuckDB's generator of TPC-H's data and queries, and returns the path of its file.
+func TPCHExtension(t testing.TB) string {
+	t.Helper()
+	return install(t, "tpch")
+}

@@ -48,7 +48,7 @@ func (f *topicsFlags) addActions(parent *cobra.Command) {
 	}, {
 		use: "create TOPIC...", short: "Create topics", selected: &f.create, names: &f.topics,
 		flags:   "topic partitions replication-factor table config if-not-exists",
-		example: "  korvet topics create orders --partitions 3 --table json --config retention.ms=1d",
+		example: "  korvet topics create orders --partitions 3 --table auto --config retention.ms=1d",
 	}, {
 		use: "describe [TOPIC...]", short: "Show partitions, offsets and settings; --all shows every effective setting",
 		selected: &f.describe, names: &f.topics,

@@ -32,6 +32,7 @@ func (e *env) addCompletions(cmd *cobra.Command) {
 		"topic": topics, "group": groups, "subject": e.subjectNames, "key-subject": e.subjectNames,
 		"profile": e.profileNames, "to-profile": e.profileNames,
 		"compression": fixedNames(slices.Collect(maps.Keys(producerCodecs))...),
+		"table":       fixedNames("auto", "json", "schema", "debezium", "debezium-flat", "raw"),
 	} {
 		if cmd.Flags().Lookup(flag) != nil {
 			_ = cmd.RegisterFlagCompletionFunc(flag, complete(source)) // it fails only for an unknown flag

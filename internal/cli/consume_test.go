@@ -69,7 +69,7 @@ func TestNamesAreCompleted(t *testing.T) {
 	for line, want := range map[string]string{
 		"consume e": "even\n", "consume even e": "", "topic describe even o": "odd\n", "produce even o": "",
 		"topics --topic o": "odd\n", "groups describe b": "billing\n", "consume odd -g b": "billing\n",
-		"topics create o": "", "consume -b 127.0.0.1:" + freePort(t) + " e": "",
+		"topics create o --table a": "auto\n", "topics create o": "", "consume -b 127.0.0.1:" + freePort(t) + " e": "",
 	} {
 		s.prints("__complete "+line, want+":4\n")
 	}

@@ -255,7 +255,7 @@ func TestSQLPageWithoutDuckDBOrTablesInChromium(t *testing.T) {
 	_, a := start(t, harness.Profile{FileTier: true,
 		Args: []string{"--korvet.sql.enabled=true", "--korvet.sql.duckdb-dir=" + t.TempDir()}})
 	a.expect(`POST /topics {"topic":"My.trips"}`, 200)
-	a.expect(`POST /topics/My.trips/messages {"value":"{\"city\":\"Rome\"}"}`, 200)
+	a.expect(`POST /topics/My.trips/messages {"value":"{\"city\":\"Rome\",\"seat-row no\":7}"}`, 200)
 
 	b := openBrowser(t, a.broker)
 	b.visit("/sql")
@@ -263,8 +263,9 @@ func TestSQLPageWithoutDuckDBOrTablesInChromium(t *testing.T) {
 	b.see("#run:disabled", "Run")
 	b.see("#welcome", "There is no table")
 	b.click("#sources a", "Create table")
-	b.submit("#table", "table", "JSON columns")
+	b.submit("#table", "table", "Automatic columns")
 	b.click("header a", "Query")
+	b.seeInEditor(".cm-line", `_kafka_timestamp, _kafka_key, city, "seat-row no"`)
 	b.seeInEditor(".cm-line", "FROM my_trips")
 	b.write(`FROM "My.trips" SELECT cit`)
 	b.seeInEditor(firstCompletion, "city")

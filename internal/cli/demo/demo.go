@@ -30,7 +30,6 @@ const (
 	remoteSetting = "remote.storage.enable"
 	lagSetting    = "remote.storage.iceberg.target.lag.ms"
 	formatSetting = "remote.storage.iceberg.value.format"
-	typesSetting  = "remote.storage.iceberg.columns"
 )
 
 // targetLagMs is long enough to leave the sealing to segment.ms. A topic with segment.ms gets no target lag by default,
@@ -51,8 +50,7 @@ func topicSettings(remote bool) map[string]*string {
 		s["local.retention.ms"] = kadm.StringPtr("10000")
 		s[remoteSetting] = kadm.StringPtr("true")
 		s[lagSetting] = new(targetLagMs)
-		s[typesSetting] = new("time:timestamp")
-		s[formatSetting] = kadm.StringPtr("json")
+		s[formatSetting] = kadm.StringPtr("auto")
 	}
 	return s
 }

@@ -50,10 +50,7 @@ type purchaseEncoder struct {
 
 // preparePurchases creates the topic and registers its schema.
 func preparePurchases(ctx context.Context, admin *kadm.Client, httpAddress string) (*purchaseEncoder, error) {
-	settings := topicSettings(true)
-	settings["remote.storage.iceberg.value.format"] = new("schema")
-	delete(settings, typesSetting)
-	if _, err := ensureTopic(ctx, admin, PurchasesTopic, 1, settings); err != nil {
+	if _, err := ensureTopic(ctx, admin, PurchasesTopic, 1, topicSettings(true)); err != nil {
 		return nil, err
 	}
 	registry, err := sr.NewClient(sr.URLs("http://" + httpAddress))

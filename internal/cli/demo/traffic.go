@@ -57,7 +57,7 @@ func (t *traffic) close() {
 
 // createTopic creates a topic with a partition for each machine to lead. It waits for a broker that can do so.
 func (t *traffic) createTopic(ctx context.Context, partitions int, layout string) error {
-	settings := map[string]*string{layoutSetting: &layout, remoteSetting: new("true"), formatSetting: new("json")}
+	settings := map[string]*string{layoutSetting: &layout, remoteSetting: new("true"), formatSetting: new("auto")}
 	for {
 		response, err := kadm.NewClient(t.producer).CreateTopic(ctx, int32(partitions), -1, settings, Topic)
 		if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {

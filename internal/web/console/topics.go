@@ -166,7 +166,7 @@ func getTopic(q *request) (*topicDetail, error) {
 type topicChange struct {
 	Partitions int32              `json:"partitions,omitempty"`
 	Configs    map[string]*string `json:"configs,omitempty"`
-	Table      string             `json:"table,omitempty" doc:"Adds the settings of a table: json, schema, debezium, debezium-flat or raw."`
+	Table      string             `json:"table,omitempty" doc:"Adds the settings of a table: auto, json, schema, debezium, debezium-flat or raw."`
 }
 
 // settings parses the configs, and adds those that the table needs.

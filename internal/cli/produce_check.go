@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/cli/rows"
 	"github.com/korvet-io/korvet/internal/cli/tablecheck"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
 // tableTimeout bounds the wait for a table's types, so that records can be sent while the object store is down.
@@ -74,8 +77,7 @@ func (l *fileLoad) checkAgainst(ctx context.Context, d destination) (checkTally,
 		if s.isStream() && !l.dryRun {
 			continue
 		}
-		l.watchColumns(ctx, !l.force)
-		err := interruptibly(ctx, func() error { return l.read(s, func() string { return "checking" }, each) })
+		err := interruptibly(ctx, func() error { return l.readWatched(ctx, s, !l.force, func() string { return "checking" }, each) })
 		if err != nil {
 			return checkTally{}, err
 		}
@@ -104,16 +106,19 @@ func (l *fileLoad) readsTable() bool {
 // openTable sets l.table. Without a typed table, a dry run shows the columns that one would get.
 func (l *fileLoad) openTable(ctx context.Context, d destination) {
 	topic := tablecheck.Topic{Name: l.producer.topic, Settings: d, Encoders: l.input.encoders}
+	for _, end := range l.producer.ends {
+		topic.Records += end
+	}
+
 	if len(d) == 0 && l.dryRun {
 		l.env.warn("the topic does not exist or you may not read its settings, so its limits and types are not checked")
 	}
 	if !d.hasColumns() && l.dryRun && l.input.readsRows() {
-		format := "auto"
-		if topic.Encoders.Value != nil {
-			format = "schema"
+		l.env.warn("no typed table was found, so the columns are those of a new topic with --table auto")
+		topic.Settings = destination{
+			"remote.storage.enable": "true", topicconfig.ValueFormatName: topicconfig.AutoFormat,
+			topicconfig.ColumnPrefixName: topicconfig.AutoPrefix,
 		}
-		l.env.warn("no typed table was found, so the columns are those of a new topic with --table " + format)
-		topic.Settings = destination{"remote.storage.enable": "true", "remote.storage.iceberg.value.format": format}
 	} else if !d.hasColumns() {
 		return
 	}
@@ -131,45 +136,71 @@ func (l *fileLoad) openTable(ctx context.Context, d destination) {
 	}
 }
 
-// watchColumns has the records of the next input added to the model of the table. A value that harms the table is an
-// error if refuses is set, and otherwise gets a warning.
-func (l *fileLoad) watchColumns(ctx context.Context, refuses bool) {
+// readWatched is read, and adds the records to the model of the table. A value that harms the table is an error if refuses
+// is set, and otherwise gets a warning.
+func (l *fileLoad) readWatched(
+	ctx context.Context, s *source, refuses bool, doing func() string, each func(line int, r *kgo.Record) error,
+) error {
 	if l.table == nil {
-		return
+		return l.read(s, nil, doing, each)
 	}
 
-	l.input.inspect = func(line int, r *kgo.Record, text []byte) error {
-		l.input.warnOfEmptyColumns(line, r)
-		conflicts, err := l.table.Add(ctx, r, text)
-
-		var refusals []error
-		for _, c := range conflicts {
-			switch {
-			case c.Effect == tablecheck.RetypesNew:
-				l.input.warnOnce("text "+c.Field, l.describeConflict(line, c))
-			case refuses:
-				refusals = append(refusals, errors.New(l.describeConflict(line, c)))
-			default:
-				l.input.warnOnce("conflict "+c.Field, l.describeConflict(line, c))
-			}
-		}
-
-		if len(refusals) > 0 {
-			return fmt.Errorf("%w\nCorrect the input, or send it anyway with --force", errors.Join(refusals...))
-		}
-		return err
+	watcher := &inputWatcher{
+		record: func(line int, r *kgo.Record, text []byte) error {
+			l.input.warnOfEmptyColumns(line, r)
+			conflicts, err := l.table.Add(ctx, line, r, text)
+			return cmp.Or(l.judge(conflicts, refuses), err)
+		},
+		end: func() error {
+			conflicts, err := l.table.EndInput(ctx)
+			return cmp.Or(l.judge(conflicts, refuses), err)
+		},
 	}
+	return l.read(s, watcher, doing, each)
+}
+
+// judge returns an error for the conflicts that harm the table if refuses is set, and warns of all others.
+func (l *fileLoad) judge(conflicts []tablecheck.Conflict, refuses bool) error {
+	var refusals []error
+	refused := map[string]bool{} // by field
+	for _, c := range conflicts {
+		// If one cell has made a CSV column text, all its other cells would be null too.
+		_, isTextColumn := l.input.textCauses[c.Field]
+		isRare := c.Effect == tablecheck.IsOdd && !isTextColumn
+
+		switch {
+		case c.Effect == tablecheck.RetypesNew:
+			l.input.warnOnce("text "+c.Field, l.describeConflict(c))
+		case refused[c.Field]:
+		case refuses && !isRare:
+			refused[c.Field] = true
+			refusals = append(refusals, errors.New(l.describeConflict(c)))
+		default:
+			l.input.warnOnce("conflict "+c.Field, l.describeConflict(c))
+		}
+	}
+
+	if len(refusals) > 0 {
+		return fmt.Errorf("%w\nCorrect the input, or send it anyway with --force", errors.Join(refusals...))
+	}
+	return nil
 }
 
 // describeConflict blames the cell that has made a CSV column text, rather than the numbers which became text with it.
-func (l *fileLoad) describeConflict(line int, c tablecheck.Conflict) string {
+func (l *fileLoad) describeConflict(c tablecheck.Conflict) string {
 	cause, isInferred := l.input.textCauses[c.Field]
-	if !isInferred || c.Effect == tablecheck.IsLost {
-		return fmt.Sprintf("line %d: %s", line, c)
+	isTime := c.Type == "date" || strings.HasPrefix(c.Type, "timestamp") // The table reads those from text.
+	if !isInferred || isTime || c.Effect == tablecheck.IsLost {
+		return fmt.Sprintf("line %d: %s", c.Line, c)
 	}
 
 	c.Value = fmt.Sprintf("%.40q", cause.cell)
+	c.Others = 0
 	text := fmt.Sprintf("line %d: %s", cause.line, c)
+	if c.Effect == tablecheck.IsOdd {
+		text = fmt.Sprintf("line %d: column %q: %s does not fit the type %.80s, so the column is sent as text, which is "+
+			"null in the table", cause.line, c.Field, c.Value, c.Type)
+	}
 	if option := rows.OptionFor(c.Field, cause.cell); option != "" && c.Type != "boolean" {
 		text += "; " + option
 	}

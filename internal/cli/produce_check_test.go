@@ -99,3 +99,30 @@ func TestAFileIsCheckedAgainstItsTable(t *testing.T) {
 	s.expect("timestamp\n1", "produce typed --format csv --dry-run"+registry, exitOK, "value_timestamp +int")
 	s.expect(`{"timestamp":1}`, "produce typed --subject typed-value"+registry, exitOK, "write value_timestamp")
 }
+
+func TestAFileIsCheckedAgainstItsAutoTable(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	s, _ := startShell(t)
+	s.expect("", "topics create plain --table json", exitOK)
+	s.expect("", "topics create t --table auto", exitOK)
+
+	const header = "sold on,value,km\n"
+	file := fileFlag(t, header+strings.Repeat("1/13/2026 4:05 PM,NULL,7\n", 299)+"NULL,a,8\n")
+	for _, topic := range []string{"new --dry-run", "t"} {
+		s.expect("", "produce --format csv "+topic+file, exitOK, `sold on +"sold on" +timestamp\nvalue +value +string\nkm +km +long`)
+	}
+	s.expect("", "consume t -e --num 1", exitOK, `^\{"sold on":"2026-01-13 16:05:00","value":null,"km":7\}\n`)
+	s.expect("", "produce plain --format csv"+file, exitOK, `NULL stays text in .*"value"`)
+	s.expect("", "consume plain -e --num 1", exitOK, `^\{"sold on":"1/13/2026 4:05 PM","value":"NULL","km":7\}\n`)
+
+	ambiguous := " --format csv" + fileFlag(t, header+"1/2/2026,b,9\n")
+	s.expect("", "produce t"+ambiguous, exitError, "choose with --date-order", "nothing was sent")
+	s.expect("", "produce t --date-order dmy"+ambiguous, exitOK, "produced 1 record")
+	s.expect("", "produce plain --date-order dmy"+ambiguous, exitUsage, "needs --date-column")
+
+	text := "produce t --format csv" + fileFlag(t, header+",c,1\n,d,far\n")
+	s.expect("", text, exitError, `line 3: column "km": "far" does not fit the type long`, "--missing-value", "nothing was sent")
+	s.expect("", "produce t"+fileFlag(t, `{"km":"far"}`), exitOK, `"far" does not fit the type long, and is null`)
+	s.expect("", "produce t"+fileFlag(t, strings.Repeat(`{"km":"far"}`+"\n", 9)), exitError, "into text in all rows", "nothing was sent")
+}

@@ -41,8 +41,13 @@ type recordInput struct {
 	// These belong to the input that is being read.
 	prefix     string               // of warnings
 	textCauses map[string]textCause // by CSV column
-	// inspect sees each record, with its value before encoding. It may be nil.
-	inspect func(line int, r *kgo.Record, text []byte) error
+	watcher    *inputWatcher        // may be nil
+}
+
+// inputWatcher sees the records of one input before they are passed on.
+type inputWatcher struct {
+	record func(line int, r *kgo.Record, text []byte) error // text is the value before encoding
+	end    func() error                                     // follows the last record
 }
 
 // textCause is the cell because of which a CSV column is text.
@@ -120,8 +125,8 @@ func (f *recordInput) read(in io.Reader, each func(line int, r *kgo.Record) erro
 		}
 
 		f.warnOfTimestamp(line, r)
-		if f.inspect != nil {
-			if err := f.inspect(line, r, plain); err != nil {
+		if f.watcher != nil {
+			if err := f.watcher.record(line, r, plain); err != nil {
 				return err
 			}
 		}

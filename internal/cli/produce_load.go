@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"text/tabwriter"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/cli/resume"
 	"github.com/korvet-io/korvet/internal/cli/tablecheck"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 var errLoadInterrupted = errors.New("interrupted")
@@ -68,19 +70,23 @@ func (l *fileLoad) isTyped() bool {
 	return slices.ContainsFunc(l.sources, func(s *source) bool { return isTerminal(s.in) })
 }
 
-// read passes on the records of one input. doing is the text of the status line.
-func (l *fileLoad) read(s *source, doing func() string, each func(line int, r *kgo.Record) error) error {
+// read passes on the records of one input. watcher may be nil, and doing is the text of the status line.
+func (l *fileLoad) read(s *source, watcher *inputWatcher, doing func() string, each func(line int, r *kgo.Record) error) error {
 	if err := l.useSurvey(s); err != nil {
 		return fmt.Errorf("%s%w", s.prefix, err)
 	}
 
 	l.status.follow(func() string { return doing() + s.shareRead() })
 	l.input.prefix = s.prefix
+	l.input.watcher = watcher
 	defer func() { l.input.prefix = "" }()
 
 	in, err := s.rewind()
 	if err == nil {
 		err = l.input.read(in, each)
+	}
+	if err == nil && watcher != nil {
+		err = watcher.end()
 	}
 	if err != nil {
 		return fmt.Errorf("%s%w", s.prefix, err)
@@ -128,18 +134,20 @@ func (l *fileLoad) send(ctx context.Context) error {
 func (l *fileLoad) readUnsent(ctx context.Context, send sendFunc) error {
 	var number int64
 	for _, s := range l.sources {
-		l.input.inspect = nil
-		if s.isStream() {
-			l.watchColumns(ctx, false)
-		}
-
-		err := l.read(s, l.producer.summary, func(line int, r *kgo.Record) error {
+		each := func(line int, r *kgo.Record) error {
 			number++
 			if l.start.Has(number) {
 				return nil
 			}
 			return send(number, inputLine{s, line}, r)
-		})
+		}
+
+		var err error
+		if s.isStream() {
+			err = l.readWatched(ctx, s, false, l.producer.summary, each)
+		} else {
+			err = l.read(s, nil, l.producer.summary, each)
+		}
 		if err != nil {
 			return err
 		}
@@ -155,6 +163,9 @@ func (l *fileLoad) readUnsent(ctx context.Context, send sendFunc) error {
 	return l.checkLength(number)
 }
 
+// unquotedName matches the names whose characters need no quotes in SQL.
+var unquotedName = regexp.MustCompile(`^[\pL_][\pL\pN\pM_]*$`)
+
 func printLoadColumns(out io.Writer, columns []tablecheck.Column) {
 	if len(columns) == 0 {
 		return
@@ -165,6 +176,8 @@ func printLoadColumns(out io.Writer, columns []tablecheck.Column) {
 	for _, c := range columns {
 		if c.Name == "" {
 			c.Name, c.Type = "-", "no column"
+		} else if !unquotedName.MatchString(c.Name) {
+			c.Name = sqltext.Identifier(c.Name)
 		}
 		fmt.Fprintf(w, "%.60s\t%s\t%s\n", escape.Line(c.Field), escape.Line(c.Name), escape.Line(c.Type))
 	}

@@ -55,7 +55,7 @@ func (d destination) hasColumns() bool {
 	return isTyped || isUnwrapped || d.table("columns") != ""
 }
 
-func (d destination) isAuto() bool { return d.table("value.format") == "auto" }
+func (d destination) isAuto() bool { return d.table("value.format") == topicconfig.AutoFormat }
 
 // expectsSchema reports whether the topic's table or its validation asks for keys or values with a registered schema.
 func (d destination) expectsSchema(part schema.Part) bool {

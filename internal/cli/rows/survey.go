@@ -74,10 +74,7 @@ func (f CSV) newGuess() dateGuess {
 // learnForAuto is learn and advise for a column of an auto table.
 func (c *column) learnForAuto(sample []row, index int, found finding) {
 	hasDates := c.useGuess(found.guess)
-	if hasDates && c.dates == nil {
-		c.inferred = codec.Text
-	}
-	if hasDates {
+	if c.dates != nil {
 		return
 	}
 
@@ -85,5 +82,7 @@ func (c *column) learnForAuto(sample []row, index int, found finding) {
 	if m := found.text; m != nil && c.inferred != codec.Text {
 		c.becomeText(m.line, m.text, m.cause)
 	}
-	c.advise(sample, index)
+	if !hasDates {
+		c.advise(sample, index)
+	}
 }

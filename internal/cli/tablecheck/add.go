@@ -22,6 +22,7 @@ const (
 	RetypesNew      Effect = iota // a column of numbers or booleans that the same input has added becomes text
 	RetypesExisting               // one that the table had before becomes text
 	IsLost                        // the value is null, because the column's type is fixed
+	IsOdd                         // it is null in an auto table, for as long as such values are rare
 )
 
 // Conflict is a value that does not have its column's type.
@@ -29,6 +30,8 @@ type Conflict struct {
 	Effect      Effect
 	Field, Type string
 	Value       string // as JSON
+	Line        int
+	Others      int64 // how many more values of the input do not fit; 0 if they are not counted
 }
 
 func (c Conflict) String() string {
@@ -38,54 +41,102 @@ func (c Conflict) String() string {
 		result = "and turns the column into text in all rows of the table"
 	case IsLost:
 		result = "and is null in the table"
+	case IsOdd:
+		result = "and is null in the table while such values are rare"
 	}
-	return fmt.Sprintf("column %q: %.60s does not fit the type %s, %s", c.Field, c.Value, c.Type, result)
+	if c.Others > 0 {
+		result += fmt.Sprintf(" (the input has %d more)", c.Others)
+	}
+	return fmt.Sprintf("column %q: %.60s does not fit the type %.80s, %s", c.Field, c.Value, c.Type, result)
 }
 
-// Add changes the table as a record will. text is the record's value before it was encoded with a schema.
-func (t *Table) Add(ctx context.Context, r *kgo.Record, text []byte) ([]Conflict, error) {
+// input is a record, with its value before it was encoded with a schema.
+type input struct {
+	line   int
+	record record.Record
+	text   []byte
+}
+
+// Add changes the table as a record will. text is the record's value before it was encoded with a schema. The table
+// may keep both, and return their conflicts from a later call or from EndInput.
+func (t *Table) Add(ctx context.Context, line int, r *kgo.Record, text []byte) ([]Conflict, error) {
 	if r.Value == nil || t.isSettledBySchema() {
 		return nil, nil
 	}
-	before := t.columns
-	if t.records == 0 {
-		for _, c := range before {
+	if t.records == 0 && t.odd.waiting == nil {
+		for _, c := range t.columns {
 			t.existing = append(t.existing, c.Name)
 		}
 	}
 
-	cells, changed, err := t.split(ctx, r)
+	in := input{line, record.Record{Key: r.Key, Value: r.Value}, text}
+	switch {
+	case t.records > 0 || !t.set.Auto():
+		return t.add(ctx, in)
+	case t.odd.wait(in):
+		return t.addWaiting(ctx)
+	}
+	return nil, nil
+}
+
+// EndInput returns the conflicts that show only after the last record of a file or a pipe.
+func (t *Table) EndInput(ctx context.Context) ([]Conflict, error) {
+	if !t.set.Auto() {
+		return nil, nil
+	}
+
+	conflicts, err := t.addWaiting(ctx)
+	return append(conflicts, t.review()...), err
+}
+
+func (t *Table) add(ctx context.Context, in input) ([]Conflict, error) {
+	before := t.columns
+	cells, changed, err := t.split(ctx, in.record)
 	if err != nil {
 		return nil, err
 	}
 	hasUnfit := t.shredder.Unfit() > 0
 	if changed || hasUnfit || t.records < sampleRecords { // Only a field that is always null escapes the first two.
-		t.fields.addMembers(text)
+		t.fields.addMembers(in.text)
 	}
 	t.noteFilled(cells)
-	t.warnOfBlankStart(changed)
+	t.warnOfLocalTimes(cells, in)
 	t.records++
-	t.bytes += len(r.Value)
+	t.bytes += len(in.record.Value)
 
 	var conflicts []Conflict
-	if changed {
+	if t.set.Auto() {
+		t.countValues(in.line)
+	} else {
+		t.warnOfBlankStart(changed)
+	}
+	if changed && !t.set.Auto() {
 		conflicts = t.retyped(before, cells)
 	}
 	if hasUnfit {
-		conflicts = append(conflicts, t.lost(cells, text)...)
+		conflicts = append(conflicts, t.lost(cells, in.text)...)
+	}
+
+	for i := range conflicts {
+		conflicts[i].Line = in.line
 	}
 	return conflicts, nil
 }
 
 // isSettledBySchema reports whether the first record has shown everything, because its schema gives all types.
 func (t *Table) isSettledBySchema() bool {
-	hasSchema := t.topic.Encoders.Value != nil && t.set.Format().ValueSchema
-	return hasSchema && t.records > 0 && !slices.ContainsFunc(t.columns, typedcolumns.Column.Declared)
+	return t.usesSchema() && t.records > 0 && !slices.ContainsFunc(t.columns, typedcolumns.Column.Declared)
+}
+
+// usesSchema reports whether the records have a schema from which the table takes its columns.
+func (t *Table) usesSchema() bool {
+	format := t.set.Format()
+	return t.topic.Encoders.Value != nil && (format.ValueSchema || format.Auto)
 }
 
 // split returns a record's cells, after changing the columns to hold it.
-func (t *Table) split(ctx context.Context, r *kgo.Record) (cells []datafile.Cell, changed bool, err error) {
-	t.current = record.Record{Key: r.Key, Value: r.Value}
+func (t *Table) split(ctx context.Context, r record.Record) (cells []datafile.Cell, changed bool, err error) {
+	t.current = r
 	cells, fits, err := t.shredder.Split(ctx, t.schemas, &t.current)
 	if err == nil && !fits {
 		t.learn(ctx, t.current)
@@ -100,7 +151,7 @@ func (t *Table) split(ctx context.Context, r *kgo.Record) (cells []datafile.Cell
 }
 
 func (t *Table) learn(ctx context.Context, r record.Record) {
-	if t.records < sampleRecords {
+	if t.records < sampleRecords && !t.set.Auto() {
 		r.Value = t.withoutBlanks(r.Value)
 	}
 	t.shredder.Learn(ctx, t.schemas, slices.Values([]*record.Record{&r}))
@@ -126,8 +177,13 @@ func (t *Table) noteFilled(cells []datafile.Cell) {
 		}
 	}
 
-	if len(shadowed) > 0 {
+	switch {
+	case len(shadowed) == 0:
+	case t.topic.prefix() == "":
 		t.warn("shadowed "+shadowed[0], typedcolumns.ShadowedAdvice(t.topic.Name, shadowed))
+	default:
+		t.warn("shadowed "+shadowed[0], fmt.Sprintf("in SQL, %s will mean Kafka's own data: for the records' fields, "+
+			"write value_ before the name", quoteAll(shadowed)))
 	}
 }
 

@@ -1,6 +1,9 @@
 package tablecheck
 
-import "github.com/korvet-io/korvet/internal/util/jsonscan"
+import (
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
+	"github.com/korvet-io/korvet/internal/util/jsonscan"
+)
 
 const (
 	// maxFields and maxNameBytes bound the memory for records that use data as the names of their members. Both are above
@@ -22,16 +25,23 @@ type field struct {
 type fields struct {
 	list   []*field
 	byName map[string]*field
+
+	ignoresCase bool              // a field also fills a column whose name differs in case
+	byFold      map[string]*field // the first field of each name in lower case
 }
 
 func (s *fields) add(name string) *field {
 	if s.byName == nil {
 		s.byName = map[string]*field{}
+		s.byFold = map[string]*field{}
 	}
 
 	f := &field{name: name}
 	s.list = append(s.list, f)
 	s.byName[name] = f
+	if folded := autotype.Fold(name); s.byFold[folded] == nil {
+		s.byFold[folded] = f
+	}
 	return f
 }
 
@@ -51,6 +61,9 @@ func (s *fields) addMembers(object []byte) {
 // fill notes that a record fills a field's column, and reports whether it is the first to do so.
 func (s *fields) fill(name string, record, bytesBefore int) bool {
 	f := s.byName[name]
+	if f == nil && s.ignoresCase {
+		f = s.byFold[autotype.Fold(name)]
+	}
 	if f == nil {
 		f = s.add(name)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
@@ -31,16 +32,24 @@ func (t *Table) Columns() []Column {
 	t.learnBlanks()
 
 	byField := map[string][]Column{}
-	for _, c := range t.columns {
-		if c.Role == typedcolumns.Primary {
-			byField[c.Field] = append(byField[c.Field], Column{c.Field, c.Name, typedcolumns.TypeName(c.Type())})
+	byFold := map[string]Column{}
+	for _, c := range t.set.Columns() {
+		if c.Role == typedcolumns.Primary || c.Role == typedcolumns.Empty {
+			column := Column{c.Field, c.Name, typedcolumns.TypeName(c.Type())}
+			byField[c.Field] = append(byField[c.Field], column)
+			byFold[autotype.Fold(c.Field)] = column
 		}
 	}
 
 	list := []Column{}
 	for _, f := range t.fields.list {
-		list = append(list, byField[f.name]...)
-		if byField[f.name] == nil && t.needsColumn(f) {
+		similar, isSimilar := byFold[autotype.Fold(f.name)]
+		switch {
+		case byField[f.name] != nil:
+			list = append(list, byField[f.name]...)
+		case isSimilar && t.fields.ignoresCase:
+			list = append(list, Column{f.name, similar.Name, similar.Type})
+		case t.needsColumn(f):
 			list = append(list, Column{Field: f.name})
 		}
 	}
@@ -51,7 +60,7 @@ func (t *Table) Columns() []Column {
 // envelope, or where a schema may know the field by another name.
 func (t *Table) needsColumn(f *field) bool {
 	format := t.set.Format()
-	if format.ValueSchema && t.topic.Encoders.Value != nil && !format.Debezium {
+	if t.usesSchema() && !format.Debezium {
 		return t.isFull() || len(f.name) > t.limits.NameBytes
 	}
 	return !format.ValueSchema && !format.Debezium && !format.Flattened
@@ -81,7 +90,11 @@ func (t *Table) WarnOfGaps() {
 	t.warnOfLack(surplus, fmt.Sprintf("it can have at most %d typed columns: raise the server's %smax-columns",
 		t.limits.Columns, limitSettings))
 	t.warnOfLack(empty, "a column is added with its first value: to add it now, "+t.declaration(empty))
-	t.warnOfLack(unread, "it cannot read the name or the values; for records with a schema, it needs --table schema")
+	if t.set.Auto() {
+		t.warnOfLack(unread, "it cannot read the name or the values")
+	} else {
+		t.warnOfLack(unread, "it cannot read the name or the values; for records with a schema, it needs --table schema")
+	}
 	t.warnOfLate()
 }
 

@@ -36,9 +36,14 @@ type Topic struct {
 	Name     string
 	Settings map[string]string
 	Encoders messages.Encoders // of the records
+	Records  int64             // how many it has had, which is at least the number of the table's rows
 }
 
 func (t Topic) prefix() string { return t.Settings[topicconfig.ColumnPrefixName] }
+
+func (t Topic) isAuto() bool {
+	return t.Settings[topicconfig.ValueFormatName] == topicconfig.AutoFormat
+}
 
 // Table is a model of a topic's table. It is not safe for concurrent use.
 type Table struct {
@@ -56,6 +61,7 @@ type Table struct {
 	blanks   []string      // the quoted names of fields that may still need a column
 	current  record.Record // is reused for each record
 	fields   fields
+	odd      oddValues // only for an auto table
 	records  int
 	bytes    int
 }
@@ -66,8 +72,15 @@ func New(topic Topic, warn func(kind, text string)) *Table {
 		topic: topic, warn: warn, schemas: ownSchemas(topic.Encoders),
 		limits: typedcolumns.Limits{Columns: defaultColumns, NameBytes: defaultNameBytes},
 	}
-	t.use(typedcolumns.NewEmptySet(topic.prefix(), t.limits))
+	t.use(t.emptySet())
 	return t
+}
+
+func (t *Table) emptySet() *typedcolumns.Set {
+	if t.topic.isAuto() {
+		return typedcolumns.NewEmptyAutoSet(t.topic.prefix(), t.limits)
+	}
+	return typedcolumns.NewEmptySet(t.topic.prefix(), t.limits)
 }
 
 // use applies the topic's settings to a set of columns, and makes it the table's.
@@ -85,11 +98,13 @@ func (t *Table) use(set *typedcolumns.Set) {
 	set.Declare(config.DeclaredColumns())
 
 	t.set = set
+	t.fields.ignoresCase = set.Auto()
 	t.refresh()
 }
 
 // refresh follows a change of the set. A widened column replaces the narrow one at once, as it will after its backfill.
 func (t *Table) refresh() {
+	t.saveCounts()
 	t.set = t.set.Promoted()
 	t.shredder = t.set.Shredder()
 	t.columns = typedcolumns.Written(t.set.Columns())
@@ -109,8 +124,15 @@ func (t *Table) ReadExisting(ctx context.Context, client *kgo.Client) error {
 	}
 
 	learn := func(r *kgo.Record) error {
-		_, _, err := t.split(ctx, r)
-		return err
+		in := input{record: record.Record{Key: r.Key, Value: r.Value}}
+		if !t.set.Auto() {
+			_, _, err := t.split(ctx, in.record)
+			return err
+		}
+		if t.odd.wait(in) {
+			t.learnWaiting(ctx)
+		}
+		return nil
 	}
 	query := messages.Query{Topic: t.topic.Name, From: messages.Resume(report.Ends), MaxBytes: sampleBytes}
 	progress, err := messages.Read(ctx, client, query, learn)
@@ -118,6 +140,7 @@ func (t *Table) ReadExisting(ctx context.Context, client *kgo.Client) error {
 		query.From = messages.BeforeEnd(sampleRecords)
 		_, err = messages.Read(ctx, client, query, learn)
 	}
+	t.learnWaiting(ctx)
 	t.learnBlanks()
 	return err
 }
@@ -125,7 +148,7 @@ func (t *Table) ReadExisting(ctx context.Context, client *kgo.Client) error {
 func (t *Table) useReport(report reportwire.Columns) error {
 	t.limits = typedcolumns.Limits{Columns: report.MaxColumns, NameBytes: report.MaxNameBytes}
 	if report.Schema == nil {
-		t.use(typedcolumns.NewEmptySet(t.topic.prefix(), t.limits))
+		t.use(t.emptySet())
 		return nil
 	}
 
@@ -133,7 +156,12 @@ func (t *Table) useReport(report reportwire.Columns) error {
 	if err := json.Unmarshal(report.Schema, current); err != nil {
 		return fmt.Errorf("decode the table's schema: %w", err)
 	}
-	if typedcolumns.FixedNames(current).Prefix != t.topic.prefix() { // The worker has yet to apply the setting.
+
+	// The worker may have yet to apply the settings.
+	if t.topic.isAuto() && !typedcolumns.IsAuto(current) {
+		current = typedcolumns.ToAuto(current, current.HighestFieldID(), t.topic.prefix(), false)
+	}
+	if typedcolumns.FixedNames(current).Prefix != t.topic.prefix() {
 		current = typedcolumns.WithPrefix(current, t.topic.prefix())
 	}
 

@@ -47,11 +47,15 @@ func TestAnAutoTableGetsNullForADatabasesNull(t *testing.T) {
 	}
 }
 
-func TestAnAutoTableGetsLongIntegersAsNumbers(t *testing.T) {
+func TestAnAutoTableGetsTheNumbersAndBooleansOfDuckDB(t *testing.T) {
 	for _, c := range [][3]string{
 		{"1|9007199254740993|-9223372036854775808", "1|9007199254740993|-9223372036854775808"},
 		{"9223372036854775808", `"9223372036854775808"`},
 		{"007", `"007"`},
+		{"t|f|", "true|false|null"},
+		{"Yes|no", "true|false"},
+		{"yes|no|maybe", `"yes"|"no"|"maybe"`},
+		{"F|NO", `"F"|"NO"`},
 		{"9007199254740993|0.5", `"9007199254740993"|"0.5"`, "would not stay exact"},
 		{"0.5|9007199254740993", `"0.5"|"9007199254740993"`, "would not stay exact"},
 	} {

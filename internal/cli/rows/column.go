@@ -86,7 +86,7 @@ func (c *column) appendCell(out []byte, line int, cell string) ([]byte, error) {
 	case err == nil:
 		return value, nil
 	case c.keepsKind && c.inferred != 0:
-		c.sink.Warn("odd "+c.name, fmt.Sprintf("line %d: column %q: %.40q %v, so the table may have null for it; %s keeps "+
+		c.sink.Warn("conflict "+c.name, fmt.Sprintf("line %d: column %q: %.40q %v, so the table may have null for it; %s keeps "+
 			"the whole column as text", line, c.name, trimmed, err, Option("--text-column", c.name)))
 	default:
 		c.becomeText(line, trimmed, err)

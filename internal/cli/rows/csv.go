@@ -36,7 +36,7 @@ type CSV struct {
 	Accepts func(column string) codec.Kinds
 
 	// Auto prepares the rows for an auto table: it converts the dates that have one reading, takes a database's NULL
-	// for null, and sends every integer of 64 bits as a number.
+	// for null and its t and f for booleans, and sends every integer of 64 bits as a number.
 	Auto bool
 	// Survey replaces the sample as the source of an auto table's types. It is nil for input that cannot be read again.
 	Survey    *Survey

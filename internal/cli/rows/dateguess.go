@@ -23,10 +23,10 @@ type dateGuess struct {
 	ambiguous    string // the first date that has several readings by itself
 }
 
-// add takes a cell as sampleCell returns it.
+// add takes a cell that is not empty, without its padding.
 func (g *dateGuess) add(text string) {
 	others := g.values - g.dates - g.times
-	if text == "" || (others >= hopelessCells && 2*others > g.values) {
+	if others >= hopelessCells && 2*others > g.values {
 		return
 	}
 

@@ -2,6 +2,7 @@ package rows
 
 import (
 	"io"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/schema/codec"
 )
@@ -16,6 +17,28 @@ type Survey struct {
 type finding struct {
 	text  *misfit // nil unless the column is text
 	guess dateGuess
+
+	hasBooleanWords, hasOtherCells bool
+}
+
+// booleanWords are the other spellings of booleans that DuckDB reads, such as PostgreSQL's. It also takes F and NO, but
+// those are more often codes.
+var booleanWords = []string{"t", "f", "yes", "no", "Yes", "No"}
+
+// add takes a cell as sampleCell returns it. isText is false if it is known to be a number or a boolean.
+func (f *finding) add(text string, isText bool) {
+	switch {
+	case text == "":
+	case !isText:
+		f.guess.values++
+		f.hasOtherCells = true
+	case !f.hasOtherCells && slices.Contains(booleanWords, text):
+		f.guess.values++
+		f.hasBooleanWords = true
+	default:
+		f.guess.add(text)
+		f.hasOtherCells = true
+	}
 }
 
 // misfit is a cell that does not have the type of those above it.
@@ -42,12 +65,9 @@ func (s *Survey) add(t *table, r row) {
 			s.columns = append(s.columns, finding{guess: t.options.newGuess()})
 		}
 
-		if c := &t.columns[i]; c.inferred == codec.Text {
-			s.columns[i].text = c.firstMisfit
-			s.columns[i].guess.add(sampleCell(r, i))
-		} else if sampleCell(r, i) != "" {
-			s.columns[i].guess.values++
-		}
+		c := &t.columns[i]
+		s.columns[i].text = c.firstMisfit
+		s.columns[i].add(sampleCell(r, i), c.inferred == codec.Text)
 	}
 }
 
@@ -57,11 +77,11 @@ func (f CSV) find(sample []row, index int) finding {
 		return f.Survey.columns[index]
 	}
 
-	guess := f.newGuess()
+	found := finding{guess: f.newGuess()}
 	for _, r := range sample {
-		guess.add(sampleCell(r, index))
+		found.add(sampleCell(r, index), true)
 	}
-	return finding{guess: guess}
+	return found
 }
 
 func (f CSV) newGuess() dateGuess {
@@ -73,6 +93,11 @@ func (f CSV) newGuess() dateGuess {
 
 // learnForAuto is learn and advise for a column of an auto table.
 func (c *column) learnForAuto(sample []row, index int, found finding) {
+	if found.hasBooleanWords && !found.hasOtherCells {
+		c.stated = codec.Boolean | codec.Null
+		return
+	}
+
 	hasDates := c.useGuess(found.guess)
 	if c.dates != nil {
 		return

@@ -97,7 +97,7 @@ func (t *Table) add(ctx context.Context, in input) ([]Conflict, error) {
 	}
 	hasUnfit := t.shredder.Unfit() > 0
 	if changed || hasUnfit || t.records < sampleRecords { // Only a field that is always null escapes the first two.
-		t.fields.addMembers(in.text)
+		t.fields.addMembers(in.text, t.bytes)
 	}
 	t.noteFilled(cells)
 	t.warnOfLocalTimes(cells, in)

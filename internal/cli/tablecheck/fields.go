@@ -19,6 +19,7 @@ type field struct {
 	// firstRecord is the number of the first record that filled the field's column, or 0. bytesBefore is the size of the
 	// values before that record.
 	firstRecord, bytesBefore int
+	bytesBeforeName          int // the same for the first record that has the field, even as null
 }
 
 // fields lists fields in the order of their first appearance.
@@ -30,13 +31,13 @@ type fields struct {
 	byFold      map[string]*field // the first field of each name in lower case
 }
 
-func (s *fields) add(name string) *field {
+func (s *fields) add(name string, bytesBefore int) *field {
 	if s.byName == nil {
 		s.byName = map[string]*field{}
 		s.byFold = map[string]*field{}
 	}
 
-	f := &field{name: name}
+	f := &field{name: name, bytesBeforeName: bytesBefore}
 	s.list = append(s.list, f)
 	s.byName[name] = f
 	if folded := autotype.Fold(name); s.byFold[folded] == nil {
@@ -45,12 +46,12 @@ func (s *fields) add(name string) *field {
 	return f
 }
 
-func (s *fields) addMembers(object []byte) {
+func (s *fields) addMembers(object []byte, bytesBefore int) {
 	jsonscan.Members(object, func(name, value []byte) {
 		name = name[:min(len(name), maxNameBytes)]
 		f := s.byName[string(name)]
 		if f == nil && len(s.list) < maxFields {
-			f = s.add(string(name))
+			f = s.add(string(name), bytesBefore)
 		}
 		if f != nil && !f.hasValue {
 			f.hasValue = !meansMissing(value)
@@ -65,7 +66,7 @@ func (s *fields) fill(name string, record, bytesBefore int) bool {
 		f = s.byFold[autotype.Fold(name)]
 	}
 	if f == nil {
-		f = s.add(name)
+		f = s.add(name, bytesBefore)
 	}
 	if f.firstRecord != 0 {
 		return false

@@ -125,10 +125,15 @@ func (t *Table) warnOfLate() {
 		if f.firstRecord == 0 || slices.Contains(t.existing, c.Name) {
 			continue
 		}
-		if f.bytesBefore-earliest > lateBytes {
+
+		bytesBefore := f.bytesBefore
+		if t.set.Auto() { // Null gives a field its place.
+			bytesBefore = f.bytesBeforeName
+		}
+		if bytesBefore-earliest > lateBytes {
 			late = append(late, f.name)
 		}
-		earliest = min(earliest, f.bytesBefore)
+		earliest = min(earliest, bytesBefore)
 	}
 	if len(late) == 0 {
 		return

@@ -58,6 +58,7 @@ func TestAnAutoTableIsPredicted(t *testing.T) {
 		{`{"a-b":"2026-01-31","value":{"c":[1]},"timestamp":"2026-01-31T08:00"}`,
 			"a-b:date value:struct<c: list<long>> timestamp:timestamp", ""},
 		{`{"a":null,"b":""} {"b":1.5}`, "a:string b:double", ""},
+		{`{"a":null,"b":"` + strings.Repeat("x", lateBytes) + `"} {"a":1}`, "a:long b:string", ""},
 		{`{"id":1} {"ID":2}`, "id:long id:long", ""},
 		{`{"_kafka_offset":1}`, "value__kafka_offset:long", "write value_ before"},
 		{`{"a":"x"} ` + numbers, "a:long", `1: column "a": "x" does not fit the type long, and is null`},

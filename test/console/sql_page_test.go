@@ -270,4 +270,5 @@ func TestSQLPageWithoutDuckDBOrTablesInChromium(t *testing.T) {
 	b.write(`FROM "My.trips" SELECT cit`)
 	b.seeInEditor(firstCompletion, "city")
 	b.fitsAPhone("/tables", "/sql", "/tables/My.trips")
+	b.see("[data-table=auto]", "Change")
 }

@@ -19,6 +19,8 @@ func TableKind(c *topicconfig.Effective) string {
 		return "debezium"
 	case format.Flattened:
 		return topicconfig.FlattenedUnwrap
+	case format.Auto:
+		return topicconfig.AutoFormat
 	case format.ValueSchema:
 		return "schema"
 	case format.RawValues || !c.RemoteTypedColumns:

@@ -825,7 +825,7 @@ components:
       properties:
         configs: {additionalProperties: {nullable: true, type: string}, nullable: true, type: object}
         partitions: {type: integer}
-        table: {description: 'Adds the settings of a table: json, schema, debezium, debezium-flat or raw.', type: string}
+        table: {description: 'Adds the settings of a table: auto, json, schema, debezium, debezium-flat or raw.', type: string}
       type: object
     TopicCount:
       properties:

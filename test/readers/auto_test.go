@@ -297,14 +297,14 @@ func TestALargeTableIsConvertedAndWidenedInTheBackground(t *testing.T) {
 	s.run(linesOf(rows, `{"on":"2026-03-01","trip":{"km":%d},"stops":[]}`), "produce", "rides")
 	w.awaitEnd("rides", rows)
 
-	// Until the table has settled, an answer must be right, fail, or come with a warning.
+	// Until the table has settled, a live answer must be right, or come with a warning.
 	settles := func(query, want string) {
 		for _, table := range []string{"rides", "korvet.rides"} {
 			eventually(t, func() error {
 				out, said, status := s.try("", "sql", "--csv", query+" FROM "+table)
 				_, got, _ := strings.Cut(strings.TrimSpace(out), "\n")
-				if got != want && status == 0 && said == "" && table == "rides" {
-					t.Errorf("%s silently gives %s, want %s", query, got, want)
+				if got != want && table == "rides" && !strings.Contains(said, "in the table of rides") {
+					t.Errorf("%s gives %q with status %d, and no warning but %q; want %s", query, got, status, said, want)
 				}
 				if got != want || said != "" {
 					return fmt.Errorf("%s on %s gives %q and says %q, want %q", query, table, got, said, want)

@@ -141,8 +141,11 @@ func (m *misfitScan) check(ctx context.Context, partition int32, r *datafile.Row
 			m.found = append(m.found, Misfit{Position: at, Reason: reason, Message: cause})
 		}
 	}
+	listed := map[typedcolumns.Misfit]bool{}
 	for _, v := range m.shredder.Misfits() {
-		if m.lists(v.Misfit) {
+		repeatsInList := m.set.Auto() && v.Column != 0 && listed[v.Misfit]
+		listed[v.Misfit] = true
+		if m.lists(v.Misfit) && !repeatsInList {
 			column, _ := notices.ColumnName(m.columns, v.Column)
 			reason, message := notices.Explain(v.Cause)
 			m.found = append(m.found, Misfit{at, column, excerpt(v.JSON), reason, message})

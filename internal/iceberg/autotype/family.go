@@ -167,10 +167,34 @@ func (v *scalar) blank() bool {
 	return v.family == Texts && len(v.text) <= longestBlank && decode.MeansMissing(v.text)
 }
 
+// NumberKind says which columns of numbers hold a number.
+type NumberKind uint8
+
+// The kinds of numbers.
+const (
+	AnyNumber   NumberKind = iota
+	WideInteger            // a double would round it
+	Fraction               // only a double holds it
+)
+
+func (v *scalar) numberKind() NumberKind {
+	switch {
+	case v.family != Numbers:
+	case !v.isDouble:
+		return WideInteger
+	case v.fraction && !v.isLong:
+		return Fraction
+	}
+	return AnyNumber
+}
+
 // needs returns what the value asks of a column of its family, beyond the narrowest type.
 func (v *scalar) needs() (n needs) {
 	if v.clock {
 		n |= needsClock
+	}
+	if v.family == Numbers {
+		n |= needs64Bits
 	}
 	if v.fraction {
 		n |= prefersDouble
@@ -191,6 +215,7 @@ type needs uint8
 
 const (
 	needsClock    needs = 1 << iota // a time of day
+	needs64Bits                     // any number, since a schema's int or float might round it
 	needsDigits                     // an integer beyond a long
 	needsDouble                     // a fraction
 	prefersDouble                   // a number such as 2.0, which a long holds, but which fractions are likely to follow
@@ -198,13 +223,16 @@ const (
 
 // kindFor returns the kind that holds a column's values and meets the needs.
 func (n needs) kindFor(c *datafile.Column) datafile.Kind {
+	isInteger := c.Kind == datafile.Int || c.Kind == datafile.Long
 	switch {
-	case c.Kind == datafile.Date && n&needsClock != 0:
+	case n&needsClock != 0 && c.Kind == datafile.Date:
 		return datafile.LocalTimestamp
-	case n&needsDouble != 0 && (c.Kind == datafile.Long || isWideInteger(c)):
+	case n&needsDouble != 0 && isInteger, n&needs64Bits != 0 && c.Kind == datafile.Float:
 		return datafile.Double
-	case n&needsDigits != 0 && c.Kind == datafile.Long:
+	case n&needsDigits != 0 && isInteger:
 		return datafile.Decimal
+	case n&needs64Bits != 0 && c.Kind == datafile.Int:
+		return datafile.Long
 	}
 	return c.Kind
 }
@@ -218,7 +246,6 @@ func (n needs) widen(c *datafile.Column) {
 	}
 
 	c.Kind = n.kindFor(c)
-	c.Precision = 0
 	if c.Kind == datafile.Decimal {
 		c.Precision = datafile.MaxPrecision
 	}

@@ -30,8 +30,8 @@ type Rules struct {
 // among ten or more.
 func rare(some, all int64) bool { return 100*some <= all || (some == 1 && all >= 10) }
 
-// family returns the family of all but rare values, or else Texts.
-func (s *Shape) family() Family {
+// Family returns the family of all but rare values, or else Texts.
+func (s *Shape) Family() Family {
 	most := Family(slices.Index(s.counts[:], slices.Max(s.counts[:])))
 	if all := s.total(); !rare(all-s.counts[most], all) {
 		return Texts
@@ -65,11 +65,11 @@ func (r *Rules) createWithin(name string, s *Shape) datafile.Column {
 
 // typeOf returns the column for some values, regardless of the room in the table. s may be nil.
 func (r *Rules) typeOf(name string, s *Shape) datafile.Column {
-	if s == nil || s.total() == 0 {
+	if !s.Decides() {
 		return Undecided(name)
 	}
 
-	family := s.family()
+	family := s.Family()
 	switch family {
 	case Objects:
 		return r.typeOfObjects(name, s)
@@ -97,18 +97,22 @@ func (r *Rules) note(change Change) { r.change = max(r.change, change) }
 
 func (r *Rules) fit(c datafile.Column, s *Shape) datafile.Column {
 	switch {
-	case s == nil || s.total() == 0:
+	case !s.Decides():
 	case c.Undecided:
 		return r.decide(c, s)
 	case c.Kind == datafile.Struct:
 		return r.fitStruct(c, s)
-	case c.Kind == datafile.Map && isInferred(&c):
+	case c.Kind == datafile.Map && hasOwnRule(&c):
 		return r.fitMap(c, s)
 	case c.Kind == datafile.List:
 		c.Fields = []datafile.Column{r.fit(c.Fields[0], s.elements)}
 	case s.needs.widens(&c):
+		before := c.Kind
 		s.needs.widen(&c)
-		r.note(Replaced)
+		r.note(InPlace)
+		if isPromotion := before == datafile.Float || c.Kind == datafile.Long; !isPromotion {
+			r.note(Replaced)
+		}
 	}
 	return c
 }

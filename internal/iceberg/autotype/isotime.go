@@ -3,6 +3,7 @@ package autotype
 import (
 	"time"
 
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 )
 
@@ -13,6 +14,29 @@ func MayBeTime(text []byte) bool {
 	return len(text) >= len(time.DateOnly) && text[4] == '-' && text[7] == '-'
 }
 
+// HoldsTimes reports whether a kind of column is for dates or times.
+func HoldsTimes(k datafile.Kind) bool { return familyOf(k) == LocalTimes || familyOf(k) == ZonedTimes }
+
+// PutTime fills a cell from text, if that is a time which a kind of column holds. Otherwise it leaves the cell alone, and
+// returns false.
+func PutTime(cell *datafile.Cell, k datafile.Kind, text []byte) bool {
+	var v scalar
+	v.parseString(text)
+	if v.family == Texts || v.family != familyOf(k) || (v.clock && k == datafile.Date) {
+		return false
+	}
+	v.putTime(cell, k)
+	return true
+}
+
+func (v *scalar) putTime(cell *datafile.Cell, k datafile.Kind) {
+	cell.Valid = true
+	cell.Int, cell.Inexact = v.int, v.inexact
+	if k == datafile.Date {
+		cell.Int /= microsPerDay
+	}
+}
+
 // parseTime makes the value a time if all its text has one of these forms of ISO 8601, in the years 1 to 9999:
 //
 //	2026-01-31
@@ -20,12 +44,12 @@ func MayBeTime(text []byte) bool {
 //	2026-01-31T08:00:30.25         with any number of digits after the point
 //	2026-01-31T08:00:30Z           or with an offset such as +01, +0100 or +01:00
 func (v *scalar) parseTime() {
-	p := timeParser{rest: v.text}
-	year := p.number(4, 1, 9999)
+	p := timeParser{text: v.text}
+	year := 100*p.pair(99) + p.pair(99)
 	p.expect('-')
-	month := p.number(2, 1, 12)
+	month := p.pair(12)
 	p.expect('-')
-	day := p.number(2, 1, 31)
+	day := p.pair(31)
 	date := time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC)
 
 	seconds := date.Unix()
@@ -39,9 +63,9 @@ func (v *scalar) parseTime() {
 		seconds += int64(sinceMidnight - offset)
 	}
 
-	realDay := day <= 28 || date.Day() == day
+	realDay := min(year, month, day) > 0 && (day <= 28 || date.Day() == day)
 	inRange := seconds >= decode.MinSeconds && seconds < decode.EndSeconds
-	if p.failed || len(p.rest) > 0 || !realDay || !inRange {
+	if p.failed || p.at < len(p.text) || !realDay || !inRange {
 		return
 	}
 
@@ -54,17 +78,26 @@ func (v *scalar) parseTime() {
 	v.inexact = offset != 0 || p.truncated
 }
 
-// timeParser takes the parts of a time from the front of a text. After a failure, its results mean nothing.
+// timeParser takes the parts of a time from a text. After a failure, its results mean nothing.
 type timeParser struct {
-	rest      []byte
+	text      []byte
+	at        int
 	failed    bool
 	truncated bool // the time has digits below a microsecond
 }
 
+// peek returns the next byte, or 0 at the end.
+func (p *timeParser) peek() byte {
+	if p.at < len(p.text) {
+		return p.text[p.at]
+	}
+	return 0
+}
+
 func (p *timeParser) skip(c byte) bool {
-	found := len(p.rest) > 0 && p.rest[0] == c
+	found := p.peek() == c
 	if found {
-		p.rest = p.rest[1:]
+		p.at++
 	}
 	return found
 }
@@ -75,23 +108,19 @@ func (p *timeParser) expect(c byte) {
 	}
 }
 
-func (p *timeParser) atDigit() bool { return len(p.rest) > 0 && p.rest[0]-'0' <= 9 }
+func (p *timeParser) atDigit() bool { return p.peek()-'0' <= 9 }
 
-func (p *timeParser) digit() int {
-	if !p.atDigit() {
+// pair reads a number of two digits.
+func (p *timeParser) pair(most int) int {
+	if p.at+2 > len(p.text) {
 		p.failed = true
 		return 0
 	}
-	n := int(p.rest[0] - '0')
-	p.rest = p.rest[1:]
-	return n
-}
 
-func (p *timeParser) number(digits, least, most int) (n int) {
-	for range digits {
-		n = 10*n + p.digit()
-	}
-	if n < least || n > most {
+	tens, ones := p.text[p.at]-'0', p.text[p.at+1]-'0'
+	p.at += 2
+	n := 10*int(tens) + int(ones)
+	if ones > 9 || n > most {
 		p.failed = true
 	}
 	return n
@@ -99,21 +128,22 @@ func (p *timeParser) number(digits, least, most int) (n int) {
 
 // clock reads a time of day, as seconds since midnight and a fraction.
 func (p *timeParser) clock() (seconds, micros int) {
-	seconds = 3600 * p.number(2, 0, 23)
+	seconds = 3600 * p.pair(23)
 	p.expect(':')
-	seconds += 60 * p.number(2, 0, 59)
+	seconds += 60 * p.pair(59)
 	if !p.skip(':') {
 		return seconds, 0
 	}
 
-	seconds += p.number(2, 0, 59)
+	seconds += p.pair(59)
 	if !p.skip('.') {
 		return seconds, 0
 	}
 
-	micros = 100_000 * p.digit()
-	for weight := 10_000; p.atDigit(); weight /= 10 {
-		digit := p.digit()
+	p.failed = p.failed || !p.atDigit()
+	for weight := 100_000; p.atDigit(); weight /= 10 {
+		digit := int(p.peek() - '0')
+		p.at++
 		micros += weight * digit
 		p.truncated = p.truncated || (weight == 0 && digit != 0)
 	}
@@ -132,9 +162,9 @@ func (p *timeParser) zone() (offset int, found bool) {
 		return 0, false
 	}
 
-	offset = 3600 * p.number(2, 0, 23)
+	offset = 3600 * p.pair(23)
 	if p.skip(':') || p.atDigit() {
-		offset += 60 * p.number(2, 0, 59)
+		offset += 60 * p.pair(59)
 	}
 	return sign * offset, true
 }

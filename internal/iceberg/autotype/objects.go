@@ -88,13 +88,26 @@ func valuedGroups(fields []datafile.Column, s *Shape) []Group {
 
 func (r *Rules) admits(name string) bool { return name != "" && len(name) <= r.NameBytes }
 
-// newField returns a field of a struct for a member. It remembers the member's name if the field cannot have that.
-func (r *Rules) newField(siblings []datafile.Column, member string, typed datafile.Column) datafile.Column {
-	typed.Name = r.Name(siblings, member)
-	if typed.Name != member {
-		typed.Aliases = []string{member}
+// withFields returns a struct's fields followed by new ones, which have their members' names so far. A field that cannot
+// have that name gets another, and remembers it. It chooses last, so that log.level does not take the name of log_level.
+func (r *Rules) withFields(fields, added []datafile.Column) []datafile.Column {
+	named := slices.Clone(fields)
+	for _, last := range []bool{false, true} {
+		for i := range added {
+			f := &added[i]
+			member := memberNames(f)[0]
+			if isRespelled := r.Name(nil, member) != member; isRespelled != last {
+				continue
+			}
+
+			f.Name = r.Name(named, member)
+			if f.Name != member {
+				f.Aliases = []string{member}
+			}
+			named = append(named, *f)
+		}
 	}
-	return typed
+	return slices.Concat(fields, added)
 }
 
 func (r *Rules) typeOfObjects(name string, s *Shape) datafile.Column {
@@ -109,10 +122,11 @@ func (r *Rules) typeOfObjects(name string, s *Shape) datafile.Column {
 		return r.mapFor(name, s.values())
 	}
 
-	c := datafile.Column{Name: name, Kind: datafile.Struct}
+	var fields []datafile.Column
 	for _, g := range groups {
-		c.Fields = append(c.Fields, r.newField(c.Fields, g.Name, r.typeOf("", g.Shape)))
+		fields = append(fields, r.typeOf(g.Name, g.Shape))
 	}
+	c := datafile.Column{Name: name, Kind: datafile.Struct, Fields: r.withFields(nil, fields)}
 	if isLarge(&c) {
 		if m, better := r.asMap(&c, s.values()); better {
 			return m
@@ -135,7 +149,7 @@ func isLarge(c *datafile.Column) bool {
 // asMap returns the map for the values of a large struct, and whether it should take the struct's place.
 func (r *Rules) asMap(c *datafile.Column, values *Shape) (_ datafile.Column, better bool) {
 	m := r.mapFor(c.Name, values)
-	oneFamily := values.family() != Texts || rare(values.total()-values.counts[Texts], values.total())
+	oneFamily := values.Family() != Texts || rare(values.total()-values.counts[Texts], values.total())
 	sharesFields := 4*m.Leaves() <= c.Leaves()
 	return m, (oneFamily && sharesFields) || len(c.Fields) > maxFields
 }
@@ -155,17 +169,19 @@ func (r *Rules) fitStruct(c datafile.Column, s *Shape) datafile.Column {
 		}
 	}
 
+	var fields []datafile.Column
 	for _, g := range added {
-		field, ok := r.Create("", g.Shape)
+		field, ok := r.Create(g.Name, g.Shape)
 		if !ok {
 			break
 		}
-		c.Fields = append(c.Fields, r.newField(c.Fields, g.Name, field))
+		fields = append(fields, field)
 		r.note(InPlace)
 		if g.Splits >= 0 {
 			r.note(Replaced)
 		}
 	}
+	c.Fields = r.withFields(c.Fields, fields)
 	return c
 }
 

@@ -24,8 +24,9 @@ const (
 // Remark describes a value that does not suit its place.
 type Remark struct {
 	Problem Problem
-	Family  Family // of a value that is AsText
-	Field   int    // the id of the column or the nested field
+	Family  Family     // of a value that is AsText
+	Number  NumberKind // likewise
+	Field   int        // the id of the column or the nested field
 	JSON    []byte
 }
 
@@ -49,17 +50,35 @@ func NewPlan(c *datafile.Column) *Plan {
 	if c.Kind == datafile.Struct {
 		p.exact, p.folded = indexFields(c.Fields)
 	}
-	if !isInferred(c) {
+	if !hasOwnRule(c) {
 		p.general = decode.ColumnType(c)
 	}
 	return p
 }
 
-// isInferred reports whether values can give a column its type. The other types come from schemas. Wide integers are
-// both.
-func isInferred(c *datafile.Column) bool {
+// Count adds a cell that is not null, and those nested in it, to the counts by field id.
+func (p *Plan) Count(cell *datafile.Cell, held []int64) {
+	held[p.column.ID]++
+	if len(p.fields) > 0 {
+		p.countItems(cell.Items, held)
+	}
+}
+
+func (p *Plan) countItems(items []datafile.Cell, held []int64) {
+	for ; len(items) > 0; items = items[len(p.fields):] {
+		for i := range p.fields {
+			if items[i].Valid {
+				p.fields[i].Count(&items[i], held)
+			}
+		}
+	}
+}
+
+// hasOwnRule reports whether this package reads a column's values itself. Package decode reads decimals, and the types
+// that only schemas give.
+func hasOwnRule(c *datafile.Column) bool {
 	switch c.Kind {
-	case datafile.Int, datafile.Float, datafile.Binary, datafile.UUID, datafile.Decimal:
+	case datafile.Binary, datafile.UUID, datafile.Decimal:
 		return false
 	case datafile.Map:
 		return c.Fields[0].Kind == datafile.String
@@ -119,17 +138,21 @@ func (r *Reader) Read(p *Plan, raw []byte, cell *datafile.Cell) {
 	r.read(p, 0, cell)
 }
 
-func (r *Reader) remark(problem Problem, family Family, p *Plan, raw []byte) {
-	firstOutgrown := problem == Outgrown && !r.outgrown
+func (r *Reader) remark(problem Problem, p *Plan, raw []byte) {
+	r.add(Remark{Problem: problem, Field: p.column.ID, JSON: raw})
+}
+
+func (r *Reader) add(remark Remark) {
+	firstOutgrown := remark.Problem == Outgrown && !r.outgrown
 	if len(r.Remarks) < MaxRemarks || firstOutgrown {
-		r.Remarks = append(r.Remarks, Remark{problem, family, p.column.ID, raw})
+		r.Remarks = append(r.Remarks, remark)
 	}
 	r.outgrown = r.outgrown || firstOutgrown
 }
 
 func (r *Reader) lose(problem Problem, p *Plan, raw []byte, cell *datafile.Cell) {
 	*cell = datafile.Cell{Lost: true}
-	r.remark(problem, Texts, p, raw)
+	r.remark(problem, p, raw)
 }
 
 // read fills a cell from the value that begins at a position, and returns the position after it. Null leaves the cell
@@ -149,19 +172,32 @@ func (r *Reader) read(p *Plan, at int, cell *datafile.Cell) (end int) {
 
 	_, end, plain := jsonscan.MemberValue(r.json, at)
 	raw := r.json[at:end]
-	if first == '{' || first == '[' {
+	switch {
+	case putCommon(p.column, raw, plain, cell):
+	case first == '{' || first == '[':
 		r.putNested(p, raw, cell)
-		return end
+	default:
+		var v scalar
+		v.parse(raw)
+		r.putScalar(p, &v, raw, cell)
+	}
+	return end
+}
+
+// putCommon is a shortcut for the usual values of a column, and returns false for all others. plain means that the value
+// is a string of ASCII without escapes.
+func putCommon(c *datafile.Column, raw []byte, plain bool, cell *datafile.Cell) bool {
+	if !plain {
+		return (c.Kind == datafile.Long || c.Kind == datafile.Double) && decode.PutShortNumber(cell, c.Kind, raw)
 	}
 
-	var v scalar
-	if plain {
-		v.parseString(raw[1 : len(raw)-1])
-	} else {
-		v.parse(raw)
+	text := raw[1 : len(raw)-1]
+	if c.Kind != datafile.String || c.Undecided || MayBeTime(text) {
+		return PutTime(cell, c.Kind, text)
 	}
-	r.putScalar(p, &v, raw, cell)
-	return end
+	cell.Valid = true
+	cell.Bytes = text
+	return true
 }
 
 // putNested fills a cell from an object or an array, where the column is neither of its kinds.
@@ -182,7 +218,7 @@ func (r *Reader) putNested(p *Plan, raw []byte, cell *datafile.Cell) {
 		r.lose(Invalid, p, raw, cell)
 	default:
 		*cell = datafile.Cell{Valid: true, Bytes: raw}
-		r.remark(AsText, family, p, raw)
+		r.add(Remark{Problem: AsText, Family: family, Field: p.column.ID, JSON: raw})
 	}
 }
 
@@ -218,10 +254,8 @@ func (r *Reader) putText(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) {
 	}
 
 	*cell = datafile.Cell{Valid: true, Bytes: v.text}
-	// A number counts only if it suits the widest column of numbers. Rules.Review would otherwise turn the text into
-	// numbers, and then back.
-	if v.family != Texts && (v.family != Numbers || v.isDouble) {
-		r.remark(AsText, v.family, p, raw)
+	if v.family != Texts {
+		r.add(Remark{Problem: AsText, Family: v.family, Number: v.numberKind(), Field: p.column.ID, JSON: raw})
 	}
 }
 
@@ -237,10 +271,10 @@ func (r *Reader) putRelated(p *Plan, v *scalar, raw []byte, cell *datafile.Cell)
 		r.putGeneral(p, raw, cell)
 	case kind == datafile.Double && !v.isDouble:
 		r.lose(Odd, p, raw, cell)
-	case kind == datafile.Date:
-		*cell = datafile.Cell{Valid: true, Int: v.int / microsPerDay}
+	case HoldsTimes(kind):
+		v.putTime(cell, kind)
 	default:
-		*cell = datafile.Cell{Valid: true, Int: v.int, Float: v.float, Inexact: v.inexact}
+		*cell = datafile.Cell{Valid: true, Int: v.int, Float: v.float}
 	}
 }
 
@@ -282,9 +316,9 @@ func (r *Reader) putRespelled(p *Plan, m member, items []datafile.Cell) {
 	switch {
 	case jsonscan.IsNull(raw):
 	case m.name == nil:
-		r.remark(Invalid, Texts, p, raw)
+		r.remark(Invalid, p, raw)
 	case !known || items[i].Valid || items[i].Lost:
-		r.remark(Outgrown, Texts, p, raw)
+		r.remark(Outgrown, p, raw)
 	default:
 		r.read(&p.fields[i], m.at, &items[i])
 	}
@@ -305,7 +339,7 @@ func (r *Reader) readMap(p *Plan, at int, cell *datafile.Cell) (end int) {
 	*cell = datafile.Cell{Valid: true}
 	end = jsonscan.WalkObject(r.json, at, func(name []byte, at int) int {
 		if name == nil {
-			r.remark(Invalid, Texts, p, nil)
+			r.remark(Invalid, p, nil)
 			return r.skip(at)
 		}
 
@@ -316,7 +350,7 @@ func (r *Reader) readMap(p *Plan, at int, cell *datafile.Cell) (end int) {
 		entry[0] = datafile.Cell{Valid: true, Bytes: name}
 		end := r.read(&p.fields[1], at, &entry[1])
 		if p.fields[1].column.Undecided && entry[1].Valid { // Even blank text tells a struct from a map.
-			r.remark(Outgrown, Texts, p, r.json[at:end])
+			r.remark(Outgrown, p, r.json[at:end])
 		}
 		return end
 	})

@@ -12,10 +12,24 @@ type Counts struct {
 	Held   int64           // the cells that are not null
 	Odd    int64           // the values that are null because they are of another family
 	AsText [Families]int64 // those of the held values that have a type of their own, although the field is text
+	// Of the numbers among those, no one type holds both of these kinds.
+	WideIntegers, Fractions int64
 }
 
 // Main returns the family that has the most values AsText.
 func (c *Counts) Main() Family { return Family(slices.Index(c.AsText[:], slices.Max(c.AsText[:]))) }
+
+// numberNeeds chooses between fractions and wide integers, so that the fewer of them are odd. A long would not do for the
+// integers, since it becomes a double with the first fraction. A decimal does not.
+func (c *Counts) numberNeeds() needs {
+	switch {
+	case c.Fractions == 0:
+		return 0
+	case c.WideIntegers > c.Fractions:
+		return needsDigits
+	}
+	return needsDouble
+}
 
 // Review returns the column in which each field with many odd values is text. If narrows is set, each text field with
 // few values outside one family gets that family's type. It reports whether it has changed anything, which always
@@ -55,12 +69,18 @@ func (v review) field(c datafile.Column, depth int) datafile.Column {
 func (v review) text(c datafile.Column, n *Counts, depth int) datafile.Column {
 	family := n.Main()
 	others := n.Held - n.AsText[family]
+	if family == Numbers {
+		others += min(n.WideIntegers, n.Fractions)
+	}
 	fewOthers := others <= 0 || (others == 1 && rare(1, n.Held)) || rare(2*others, n.Held)
 	if !v.narrows || family == Texts || !fewOthers {
 		return c
 	}
 
 	narrow := family.narrowest("")
+	if family == Numbers {
+		n.numberNeeds().widen(&narrow)
+	}
 	noRoom := narrow.Kind.Nested() && (depth >= decode.MaxNesting || v.Leaves <= 0)
 	if noRoom {
 		return c

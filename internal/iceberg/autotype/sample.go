@@ -39,6 +39,9 @@ type Member struct {
 // IsNull reports whether the shape has had no value that a column can hold.
 func (s *Shape) IsNull() bool { return !s.blank && s.total() == 0 }
 
+// Decides reports whether the shape has had a value that says something about its type. s may be nil.
+func (s *Shape) Decides() bool { return s != nil && s.total() > 0 }
+
 func (s *Shape) total() (n int64) {
 	for _, count := range s.counts {
 		n += count

@@ -47,8 +47,8 @@ type Column struct {
 	Precision, Scale int      // of a Decimal
 	Fields           []Column // of a nested kind
 	Aliases          []string // which field of a record it holds; data files do not store this
-	// Undecided marks a String that has had no real value, and is to take the type of the first. Data files do not store
-	// this either.
+	// Undecided marks a primitive column that has had no real value, and whose type the first may change. Data files do
+	// not store this either.
 	Undecided bool
 }
 

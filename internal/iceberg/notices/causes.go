@@ -54,7 +54,8 @@ var causes = [typedcolumns.Causes]struct {
 	typedcolumns.Odd: {
 		reason: "odd", ofRecord: "the value is of another kind than nearly all of its field, so it is null", warns: true,
 		message: "a few values of another kind, such as text among numbers, are null in COLUMN",
-		fix:     "correct the producer, read them from the raw value, or declare the field's type in " + declaredColumns,
+		fix: "correct the producer, read them from the raw value, or keep them by declaring the top-level field as " +
+			"string or json in " + declaredColumns,
 	},
 	typedcolumns.NumberAsText:    {reason: textReason, ofRecord: "the number is stored as text"},
 	typedcolumns.LocalTimeAsText: {reason: textReason, ofRecord: "the date or time is stored as text"},

@@ -32,7 +32,8 @@ func (t *Table) mixedNotices() (list []Notice) {
 			counts := t.Misfits.CountsOf(f.ID)
 			settled := t.target(c.Source, c.Field+path)
 			isDeclared := settled != nil && settled.Declared()
-			if counts.Main() != autotype.Texts && !isDeclared {
+			uncounted := c.IsPending() && counts.AsText[counts.Main()] >= counts.Held // The odd values await the backfill.
+			if counts.Main() != autotype.Texts && !isDeclared && !uncounted {
 				list = append(list, t.mixedNotice(c, path, &counts))
 			}
 		})
@@ -43,11 +44,14 @@ func (t *Table) mixedNotices() (list []Notice) {
 func (t *Table) mixedNotice(c *typedcolumns.Column, path string, counts *autotype.Counts) Notice {
 	name, _ := ColumnName(t.Columns, c.ID)
 	family := families[counts.Main()]
+	if counts.Main() == autotype.Numbers && counts.WideIntegers > counts.Fractions {
+		family.declared = "decimal(38,0)"
+	}
 	n := Notice{Reason: textReason, Column: name, Values: counts.AsText[counts.Main()]}
 	n.Warning = 2*n.Values >= counts.Held
 
 	cause := "because its values are of several kinds"
-	if n.Values >= counts.Held {
+	if n.Values >= counts.Held && min(counts.WideIntegers, counts.Fractions) == 0 {
 		cause = "because it is beyond the table's limits, or awaits a backfill"
 	}
 	if family.declared == "" {

@@ -13,6 +13,9 @@ const (
 	MissingDefault = "missing_default"
 )
 
+// IncompleteSuffix follows the name of a live table's column while that lacks values.
+const IncompleteSuffix = "_incomplete"
+
 // Declarable reports whether DeclareCommand can name a column's field.
 func Declarable(c typedcolumns.Column) bool {
 	inValue := c.Source == typedcolumns.Value || c.Source == typedcolumns.Row

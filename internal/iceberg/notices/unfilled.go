@@ -41,7 +41,7 @@ var unfilledReasons = [typedcolumns.Reasons]struct{ reason, cause, fix string }{
 	typedcolumns.NotChange: {
 		"not_change_event", "the value is not one of Debezium's change events",
 		"run 'korvet topics alter' with --table debezium-flat if the connector flattens its events, " +
-			"and otherwise with --table schema or --table json",
+			"and otherwise with --table auto, schema or json",
 	},
 	typedcolumns.NoRow: {
 		"no_row", "the change event does not have the row after the change",

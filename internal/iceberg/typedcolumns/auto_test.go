@@ -112,6 +112,24 @@ func TestAutoTablesHaveKafkasColumnsLastAndNoRequiredNestedField(t *testing.T) {
 	}
 }
 
+func TestAFieldWithADotLeavesAnotherFieldsNameToIt(t *testing.T) {
+	m := newAutoTable(t)
+	m.add(`{"a.b":"x","a_b":1,"log":{"a.b":"x","a_b":1}}`)
+	m.expect("a_b_2 string, a_b long, log struct<a_b_2: string, a_b: long>")
+}
+
+func TestPlainNumbersWidenTheNarrowTypesOfASchema(t *testing.T) {
+	m := newAutoTable(t)
+	prefix := m.registry.add(t, schema.Avro, avroRecord(`{"name":"i","type":"int"},{"name":"f","type":"float"}`))
+	m.add(string(append(avro(prefix, 7), 0, 0, 0, 0x3f)))
+	m.add(`{"i":5000000000,"f":1234567.891}`)
+
+	m.expect("i long, f double", "i=7 f=0.5", "i=5000000000 f=1234567.891")
+	if m.rewrites != 0 {
+		t.Errorf("the table was rewritten %d times", m.rewrites)
+	}
+}
+
 func TestARareOddValueIsNullWhereverItComes(t *testing.T) {
 	for _, c := range []struct{ usual, odd, columns string }{
 		{`{"km":%d}`, `{"km":"far"}`, "km long"},
@@ -159,6 +177,28 @@ func TestNumbersThatNoOneTypeHoldsAreText(t *testing.T) {
 	m.add(`{"n":9007199254740993}`)
 	m.add(`{"n":2.5}`)
 	m.expect("n string", `n="9007199254740993"`, `n="2.5"`)
+}
+
+func TestIntegersThatADoubleWouldRoundKeepTheirDigits(t *testing.T) {
+	ids := numbered(300, `{"n":999999999999999%03d}`)
+	for odd, want := range map[string]string{`{"n":"unknown"}`: "n long", `{"n":1.5}`: "n decimal(38, 0)"} {
+		for _, place := range []int{0, 300} {
+			m := newAutoTable(t)
+			m.add(ids[:place]...)
+			m.add(odd)
+			m.add(ids[place:]...)
+
+			m.expect(want)
+			if got := m.row(150); len(got) != len("n=999999999999999000") || m.count(Odd) != 1 {
+				t.Errorf("%s after %d records: a row is %s, and %d values are odd", odd, place, got, m.count(Odd))
+			}
+		}
+	}
+
+	m := newAutoTable(t)
+	m.add(`{"n":18446744073709551615}`)
+	m.add(numbered(300, `{"n":%d.5}`)...)
+	m.expect("n double", "", "n=0.5")
 }
 
 func TestAFirstValueAfterNullsNeedsNoBackfill(t *testing.T) {
@@ -273,6 +313,18 @@ func TestDeclaredTypesWinInAnAutoTable(t *testing.T) {
 	m.declared = nil
 	m.add()
 	m.expect("price string, day date, at timestamp, user struct<id: string>, user_id long")
+}
+
+func TestADeclaredTimestampHasAZoneOnlyIfItsValuesHaveOne(t *testing.T) {
+	m := newAutoTable(t)
+	m.add(`{"before":"2026-01-31 08:00:00"}`)
+	m.declared = map[string]string{"before": "timestamp", "local": "timestamp", "zoned": "timestamp", "ms": "timestamp"}
+	m.add(`{"local":"","zoned":null}`)
+	m.add(`{"local":"2026-01-31 08:00:00","zoned":"2026-01-31T08:00:00+01:00","ms":1000}`)
+	m.add(`{"zoned":"2026-01-31 08:00:00"}`)
+
+	m.expect("before timestamp, local timestamp, ms timestamptz, zoned timestamptz", `before="2026-01-31T08:00:00"`, "",
+		`local="2026-01-31T08:00:00" ms="1970-01-01T00:00:01Z" zoned="2026-01-31T07:00:00Z"`, `zoned="2026-01-31T08:00:00Z"`)
 }
 
 func TestAConvertedTableIsLikeANewOne(t *testing.T) {

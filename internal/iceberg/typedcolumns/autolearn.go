@@ -25,8 +25,15 @@ func (s *Set) learnAuto(objects iter.Seq2[Source, *part]) bool {
 				s.rank(field{source, m.Name})
 			}
 		}
-		for _, a := range s.adaptations(source, &samples[source]) {
-			s.adapt(a)
+
+		// The fields that can have their own names choose first, so that log.level does not take the name of log_level.
+		adaptations := s.adaptations(source, &samples[source])
+		for _, last := range []bool{false, true} {
+			for _, a := range adaptations {
+				if isRespelled := ownName(a.field.name) != a.field.name; isRespelled == last {
+					s.adapt(a)
+				}
+			}
 		}
 	}
 	return s.version > before
@@ -85,6 +92,10 @@ func (s *Set) adaptations(source Source, sample *autotype.Sample) (list []adapta
 			a.field = targets[g.Field].key()
 			a.column, a.change = rules.Fit(targets[g.Field].Column, g.Shape)
 			needed = a.change != autotype.Unchanged
+		case g.Field >= 0 && targets[g.Field].Undecided:
+			a.field = targets[g.Field].key()
+			a.column, a.change = withZoneOf(targets[g.Field].Column, g.Shape)
+			needed = g.Decides()
 		case g.Field >= 0 || !adds || room <= 0 || !s.canAddColumn(len(g.Name)):
 		case g.IsNull():
 			a.isNull = true
@@ -141,7 +152,7 @@ func (s *Set) adapt(a adaptation) {
 	case a.change == autotype.InPlace:
 		s.changeInPlace(target, c)
 	case a.change == autotype.Replaced:
-		c.origin = widened
+		c.origin = max(c.origin, widened)
 		s.replace(c)
 	case a.splits != nil: // Earlier rows have this field's values in the other column.
 		other := *s.target(*a.splits)

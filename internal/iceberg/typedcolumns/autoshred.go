@@ -11,6 +11,7 @@ type autoShredder struct {
 	on      bool
 	hasRoom bool             // the set would add an Empty column
 	plans   []*autotype.Plan // by column; nil unless it is Auto
+	lastID  int              // the highest id in those columns
 	reader  autotype.Reader
 
 	// folded has the columns that a member fills if none has its exact name, by that name in lower case. The entry is nil
@@ -29,6 +30,7 @@ func (s *Shredder) indexAuto(all []Column) {
 	for i := range s.columns {
 		if c := &s.columns[i]; c.Auto() {
 			a.plans[i] = autotype.NewPlan(&c.Column)
+			c.Visit(func(f *datafile.Column, _ string) { a.lastID = max(a.lastID, f.ID) })
 		}
 	}
 
@@ -42,6 +44,10 @@ func (s *Shredder) indexAuto(all []Column) {
 	}
 	for source, objects := range s.objects {
 		for name, f := range objects {
+			if len(f.all) == 1 && a.plans[f.target] != nil && autotype.HoldsTimes(s.columns[f.target].Kind) {
+				f.times = s.columns[f.target].Kind
+			}
+
 			other := a.folded[source][autotype.Fold(name)]
 			if len(f.all) > 0 && (other == nil || s.columns[f.target].Field < s.columns[other.target].Field) {
 				a.folded[source][autotype.Fold(name)] = f
@@ -88,41 +94,33 @@ var (
 		autotype.Booleans: BooleanAsText, autotype.Numbers: NumberAsText, autotype.LocalTimes: LocalTimeAsText,
 		autotype.ZonedTimes: ZonedTimeAsText, autotype.Objects: ObjectAsText, autotype.Arrays: ArrayAsText,
 	}
+	numberCauses = [...]Cause{autotype.WideInteger: IntegerAsText, autotype.Fraction: FractionAsText}
 )
 
 // noteRemarks notes the misfits of a value that an Auto column has read. The results are those of putMember.
 func (s *Shredder) noteRemarks(remarks []autotype.Remark) (held, fixed bool) {
 	held, fixed = true, true
 	for _, r := range remarks {
-		if r.Problem == autotype.AsText {
+		switch {
+		case r.Number != autotype.AnyNumber:
+			s.note(numberCauses[r.Number], r.Field, r.JSON)
+		case r.Problem == autotype.AsText:
 			s.note(textCauses[r.Family], r.Field, r.JSON)
-			continue
+		default:
+			s.note(problemCauses[r.Problem], r.Field, r.JSON)
+			held = false
+			fixed = fixed && r.Problem != autotype.Outgrown
 		}
-
-		s.note(problemCauses[r.Problem], r.Field, r.JSON)
-		held = false
-		fixed = fixed && r.Problem != autotype.Outgrown
 	}
 	return held, fixed
 }
 
 // countHeld adds the last record's cells to the counts of an auto table's file.
 func (s *Shredder) countHeld(m *Misfits) {
+	m.CountHeld(s.auto.lastID, 0)
 	for i, plan := range s.auto.plans {
 		if plan != nil && s.cells[i].Valid {
-			m.countCell(&s.columns[i].Column, &s.cells[i])
-		}
-	}
-}
-
-// countCell counts a cell that is not null, and those nested in it.
-func (m *Misfits) countCell(c *datafile.Column, cell *datafile.Cell) {
-	m.CountHeld(c.ID, 1)
-	for items := cell.Items; len(items) > 0 && len(c.Fields) > 0; items = items[len(c.Fields):] {
-		for i := range c.Fields {
-			if items[i].Valid {
-				m.countCell(&c.Fields[i], &items[i])
-			}
+			plan.Count(&s.cells[i], m.Held)
 		}
 	}
 }
@@ -144,5 +142,8 @@ func (m *Misfits) CountsOf(id int) (c autotype.Counts) {
 	for family := autotype.Texts + 1; family < autotype.Families; family++ {
 		c.AsText[family] = m.Counts[Misfit{textCauses[family], id}]
 	}
+	c.WideIntegers = m.Counts[Misfit{IntegerAsText, id}]
+	c.Fractions = m.Counts[Misfit{FractionAsText, id}]
+	c.AsText[autotype.Numbers] += c.WideIntegers + c.Fractions
 	return c
 }

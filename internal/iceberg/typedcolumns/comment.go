@@ -111,7 +111,7 @@ func (c *Column) parseSource(text string) bool {
 			return false
 		}
 		visitFields(&c.Column, "", func(f *datafile.Column, path string) {
-			f.Undecided = f.Kind == datafile.String && slices.Contains(paths, path)
+			f.Undecided = !f.Kind.Nested() && slices.Contains(paths, path)
 		})
 	}
 	if list, ok := strings.CutPrefix(rest, aliasesNote); ok {

@@ -64,6 +64,10 @@ func (s *Set) declare(want Column) {
 		}
 	}
 
+	if s.auto && want.kind == kindTimestamp && !want.path {
+		want.takeZoneOf(c)
+	}
+
 	same := c != nil && c.kind == want.kind && c.Type().Equals(want.Type()) && (c.path || !want.path)
 	switch {
 	// A field without a column has had no values, so it needs no backfill. A path may have had values, since they are

@@ -1,6 +1,7 @@
 package typedcolumns
 
 import (
+	"bytes"
 	"context"
 	"slices"
 
@@ -112,6 +113,12 @@ func (p *part) openEnvelope(d *decode.Decoder, data []byte) {
 	}
 }
 
+// isPlainObject reports whether the first bytes of a value rule out a schema's id and Connect's envelope.
+func isPlainObject(value []byte) bool {
+	name, isObject := bytes.CutPrefix(value, []byte(`{"`))
+	return isObject && !bytes.HasPrefix(name, []byte(`schema"`)) && !bytes.HasPrefix(name, []byte(`payload"`))
+}
+
 func beginsLikeEnvelope(object []byte) bool {
 	name, _ := jsonscan.NextMember(object, 0)
 	return string(name) == "schema" || string(name) == "payload"
@@ -167,14 +174,18 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 	}
 
 	value.object, value.present = payload(in.Value), len(in.Value) > 0
-	if r.decodesValues {
+	// Most values of an auto table are JSON without a header, which no decoder needs to see.
+	isPlain := r.mostlyPlain && len(in.Headers) == 0 && r.decoding.Value.Name == "" && isPlainObject(in.Value)
+	switch {
+	case isPlain:
+	case r.decodesValues:
 		if err := value.decode(ctx, &r.values, schemas, schema.Value, in.Value, in.Headers); err != nil {
 			return err
 		}
 		if r.opensEnvelopes && (!r.mostlyPlain || beginsLikeEnvelope(value.object)) {
 			value.openEnvelope(&r.values, in.Value)
 		}
-	} else {
+	default:
 		_, unnamed := schema.Parse(schema.Value, in.Value, in.Headers)
 		value.outcome.Named = unnamed == nil
 	}

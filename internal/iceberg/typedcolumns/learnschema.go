@@ -181,6 +181,9 @@ func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history, at Po
 	if c.origin != declared && !isNull {
 		c.setType(j.join(c.Column, t, h))
 	}
+	if c.origin == declared && c.Undecided {
+		c.Undecided, j.changed = false, true
+	}
 	if c.input == plainJSON {
 		c.input, j.changed = schemaOrJSON, true
 	}

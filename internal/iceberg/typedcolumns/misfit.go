@@ -27,8 +27,8 @@ const (
 	Missing                     // the value is text that means missing, so it is null
 
 	// Only auto tables have the others.
-	Odd // the value is of another kind than nearly all of its field, so it is null
-	NumberAsText
+	Odd          // the value is of another kind than nearly all of its field, so it is null
+	NumberAsText // every column of numbers would hold it; for other numbers, IntegerAsText and FractionAsText say which
 	LocalTimeAsText
 	ZonedTimeAsText
 	ObjectAsText

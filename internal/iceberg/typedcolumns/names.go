@@ -95,6 +95,9 @@ func ownName(name string) string {
 	}, name)
 }
 
+// WantedName returns the name that the column has unless another column has taken it.
+func (c Column) WantedName() string { return nameFor(c.Field, c.inAuto) }
+
 func nameFor(field string, auto bool) string {
 	if auto {
 		return ownName(field)
@@ -110,7 +113,7 @@ func WithPrefix(table *iceberg.Schema, prefix string) *iceberg.Schema {
 	after := &Set{fixed: datafile.Names{Prefix: prefix}, names: map[string]bool{}}
 	freed := map[int]string{} // by column id: the field's own name
 	for _, c := range NewSet(table, 0, Limits{}).list {
-		name := nameFor(c.Field, c.inAuto)
+		name := c.WantedName()
 		respelled := c.inAuto && c.Aliases == nil && name != c.Name
 		if c.Role == Primary && (respelled || Shadowed(name, before.Prefix)) {
 			freed[c.ID] = name

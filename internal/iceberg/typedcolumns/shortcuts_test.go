@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/test/testseed"
 )
 
@@ -51,7 +52,7 @@ func TestShortNumbersAreReadAsStrconvReadsThem(t *testing.T) {
 		m.parse([]byte(text))
 		for _, k := range []kind{kindLong, kindDouble} {
 			var got datafile.Cell
-			if !putShortNumber(&got, k, []byte(text)) {
+			if !decode.PutShortNumber(&got, kindOf[k].stored, []byte(text)) {
 				continue
 			}
 			taken++

@@ -21,6 +21,8 @@ type fieldColumns struct {
 	// only enables the shortcuts in putObject. It is the target's kind if the field has just that column, which is
 	// neither a variant nor retyped. Otherwise it is kindTyped.
 	only kind
+	// times enables another: it is the kind of the field's only column, if that is Auto and has dates or times.
+	times datafile.Kind
 
 	// next is the member that followed this one in the last record, and gap is the text between their values, such as
 	// `,"price":`. Most records repeat an order, and comparing the gap is faster than scanning a name and looking it
@@ -120,8 +122,11 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 				cell.Bytes = raw[1 : len(raw)-1]
 				continue
 			}
+			if plain && f.times != 0 && autotype.PutTime(cell, f.times, raw[1:len(raw)-1]) {
+				continue
+			}
 			numeric := f.only == kindLong || f.only == kindDouble
-			if numeric && putShortNumber(cell, f.only, raw) {
+			if numeric && decode.PutShortNumber(cell, kindOf[f.only].stored, raw) {
 				continue
 			}
 		}
@@ -205,6 +210,8 @@ func (s *Shredder) putMember(f *fieldColumns, raw []byte, adds bool) (held, fixe
 	case s.auto.plans[f.target] != nil: // It was read last.
 		return s.noteRemarks(s.auto.reader.Remarks)
 	case m.null():
+	case c.Undecided && m.holders != 0 && !m.missing():
+		return false, false
 	case !s.cells[f.target].Valid:
 		s.noteNull(c, raw)
 		return false, m.holders == 0 || c.staysFor(&m)

@@ -3,6 +3,7 @@ package caveats
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
@@ -21,8 +22,12 @@ func (t *table) backfillNotices(s *tables.State, shown []typedcolumns.Column) (l
 
 	for _, c := range t.columns {
 		replaces := func(o typedcolumns.Column) bool { return o.IsPending() && o.Source == c.Source && o.Field == c.Field }
+		stored, _ := s.Schema().FindFieldByID(c.ID)
 		var problem string
 		switch {
+		case strings.HasPrefix(c.Name, stored.Name+notices.IncompleteSuffix):
+			problem = "lacks values until it is backfilled, so the live table has it as " + c.Name
+			c.Name = stored.Name
 		case slices.ContainsFunc(shown, replaces):
 			problem = "is being replaced, and may lack values or have an unsuitable type"
 		case converting && c.Auto() && c.Kind == datafile.String:

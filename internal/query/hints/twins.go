@@ -9,7 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
-// aboutTwins warns if the statements name only some of the columns whose fields differ in nothing but case.
+// aboutTwins warns if the statements name only some of the columns whose fields have the same name in SQL.
 func (w *Tables) aboutTwins(t *loadedTable) (warnings []string) {
 	isNamed := func(c typedcolumns.Column) bool { return len(t.reading.Uses(c.Name)) > 0 }
 	isOmitted := func(c typedcolumns.Column) bool { return !isNamed(c) }
@@ -23,7 +23,7 @@ func (w *Tables) aboutTwins(t *loadedTable) (warnings []string) {
 	return warnings
 }
 
-// twinsAmong returns the groups of columns whose fields have one name in different cases.
+// twinsAmong returns the groups of columns whose fields differ only in case, or in characters that names cannot have.
 func twinsAmong(columns []typedcolumns.Column) (groups [][]typedcolumns.Column) {
 	type foldedField struct {
 		source typedcolumns.Source
@@ -31,7 +31,7 @@ func twinsAmong(columns []typedcolumns.Column) (groups [][]typedcolumns.Column) 
 	}
 	indexes := map[foldedField]int{}
 	for _, c := range columns {
-		key := foldedField{c.Source, strings.ToLower(c.Field)}
+		key := foldedField{c.Source, strings.ToLower(c.WantedName())}
 		if _, known := indexes[key]; !known {
 			indexes[key] = len(groups)
 			groups = append(groups, nil)
@@ -48,12 +48,17 @@ func (t *loadedTable) twinsWarning(twins []typedcolumns.Column) string {
 		columns = append(columns, sqltext.Name(c.Name))
 	}
 
-	problem := fmt.Sprintf("the fields %s differ only in case, and have the separate columns %s",
-		strings.Join(fields, " and "), strings.Join(columns, " and "))
+	inCase := !slices.ContainsFunc(twins, func(c typedcolumns.Column) bool { return !strings.EqualFold(c.Field, twins[0].Field) })
+	difference := "differ only in case"
+	if !inCase {
+		difference = "would have the same name"
+	}
+	problem := fmt.Sprintf("the fields %s %s, and have the separate columns %s",
+		strings.Join(fields, " and "), difference, strings.Join(columns, " and "))
 	cure := fmt.Sprintf("if they mean the same, write coalesce(%s)", strings.Join(columns, ", "))
 
 	// An auto table has twins only if a record had both spellings, and a schema's fields always keep their columns.
-	if !t.auto && !slices.ContainsFunc(twins, typedcolumns.Column.FromSchema) {
+	if inCase && !t.auto && !slices.ContainsFunc(twins, typedcolumns.Column.FromSchema) {
 		cure += fmt.Sprintf(", or join them with 'korvet tables convert %s'", t.topic)
 	}
 	return t.warning(problem, cure)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/evolve"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/record"
@@ -205,7 +206,7 @@ func (t *tail) shownColumns() []typedcolumns.Column {
 			continue
 		}
 
-		name := c.Name + "_incomplete"
+		name := c.Name + notices.IncompleteSuffix
 		for slices.ContainsFunc(columns, func(o typedcolumns.Column) bool { return strings.EqualFold(o.Name, name) }) {
 			name += "_"
 		}

@@ -138,7 +138,7 @@ func (q *request) sqlError(failed *engine.Error) error {
 
 	if topic := q.topicWithoutTable(failed.MissingTable); topic != nil {
 		e.Message = fmt.Sprintf("topic %s has no table: create one on the topic's page, or with "+
-			"`korvet topics alter %[1]s --table json`", topic.Name)
+			"`korvet topics alter %[1]s --table auto`", topic.Name)
 	}
 	return e
 }

@@ -1,4 +1,4 @@
-package typedcolumns
+package decode
 
 import (
 	"math"
@@ -10,9 +10,9 @@ import (
 // holds both operands exactly, so the quotient is rounded only once, and equals the result of strconv.ParseFloat.
 const shortNumberBytes = 15
 
-// putShortNumber fills a cell of kindLong or kindDouble from a valid JSON value, as member would. It handles only short
+// PutShortNumber fills the cell of a Long or a Double from a valid JSON value. It handles only short
 // numbers without an exponent, and leaves the cell alone if it returns false.
-func putShortNumber(cell *datafile.Cell, k kind, raw []byte) bool {
+func PutShortNumber(cell *datafile.Cell, k datafile.Kind, raw []byte) bool {
 	if len(raw) > shortNumberBytes {
 		return false
 	}
@@ -23,7 +23,7 @@ func putShortNumber(cell *datafile.Cell, k kind, raw []byte) bool {
 		switch {
 		case c >= '0' && c <= '9':
 			digits = digits*10 + int64(c-'0')
-		case c == '.' && k == kindDouble:
+		case c == '.' && k == datafile.Double:
 			scale = len(raw) - 1 - i
 		case c != '-':
 			return false
@@ -37,7 +37,7 @@ func putShortNumber(cell *datafile.Cell, k kind, raw []byte) bool {
 	}
 
 	cell.Valid = true
-	if k == kindLong {
+	if k == datafile.Long {
 		cell.Int = digits
 	} else {
 		cell.Float = float64(digits) / math.Pow10(scale)

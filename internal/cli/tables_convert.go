@@ -86,6 +86,9 @@ func (f *convertFlags) convert(ctx context.Context, e *env, client *kgo.Client, 
 		{Name: topicconfig.ValueFormatName, Value: new(topicconfig.AutoFormat)},
 		{Name: topicconfig.ColumnPrefixName, Value: new(topic.AutoPrefix())},
 	}}
+	if column := conversion.NewName(topicconfig.ClusterBy(topic.Settings)); column != "" {
+		change.Configs = append(change.Configs, kadm.AlterConfig{Name: topicconfig.ClusterByName, Value: &column})
+	}
 	if _, err := topics.Alter(ctx, admin, []string{name}, change); err != nil {
 		return err
 	}

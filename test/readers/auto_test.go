@@ -230,7 +230,7 @@ func TestConvertListsTheChangesAndMakesThem(t *testing.T) {
 
 	for _, kind := range []string{"json", "raw"} {
 		topic := "was_" + kind
-		w.createTiered(topic, "remote.storage.iceberg.value.format="+kind)
+		w.createTiered(topic, "remote.storage.iceberg.value.format="+kind, "remote.storage.iceberg.cluster.by=key")
 		s.run(lines, "produce", topic)
 		w.awaitEnd(topic, 101)
 
@@ -254,6 +254,9 @@ func TestConvertListsTheChangesAndMakesThem(t *testing.T) {
 			s.expectAnswer(fmt.Sprintf(query, topic), "100,200,105,7,100")
 		}
 		s.awaitAnswer(fmt.Sprintf(query, "korvet."+topic), "100,200,105,7,100")
+		if settings := s.run("", "topics", "describe", topic); !strings.Contains(settings, "cluster.by=_kafka_key") {
+			t.Errorf("the topic is not clustered by the renamed column:\n%s", settings)
+		}
 		if again := s.run("", "tables", "convert", topic); !strings.Contains(again, "already") {
 			t.Errorf("a second conversion says %q", again)
 		}

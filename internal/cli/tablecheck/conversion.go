@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -48,6 +49,16 @@ type ColumnChange struct {
 	Type    string `json:"type,omitempty"`
 	NewName string `json:"new_name"`
 	NewType string `json:"new_type"`
+}
+
+// NewName returns the name that a column gets, or "" if it keeps its name.
+func (c *Conversion) NewName(column string) string {
+	for _, change := range c.Changes {
+		if column != "" && strings.EqualFold(change.Name, column) && change.NewName != change.Name {
+			return change.NewName
+		}
+	}
+	return ""
 }
 
 // PreviewConversion works out a conversion from the table's schema and some of the topic's records.

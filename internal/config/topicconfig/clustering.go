@@ -12,6 +12,9 @@ const maxClusterByBytes = 1024
 // unclusterable lists the fixed columns other than the key.
 var unclusterable = []string{"partition", "kafka_partition", "offset", "timestamp", "append_time", "value", "headers"}
 
+// ClusterByName is the setting that names the column by which a table is clustered.
+const ClusterByName = clusterBy
+
 // ClusterBy returns the column that a topic's overrides cluster its table by, or "".
 func ClusterBy(own map[string]string) string { return strings.TrimSpace(own[clusterBy]) }
 

@@ -162,9 +162,11 @@ func (v *scalar) parseNumber() {
 }
 
 // blank reports whether the value is text that stands for a missing one, such as "" or "N/A".
-func (v *scalar) blank() bool {
-	const longestBlank = 16
-	return v.family == Texts && len(v.text) <= longestBlank && decode.MeansMissing(v.text)
+func (v *scalar) blank() bool { return v.family == Texts && isBlank(v.text) }
+
+func isBlank(text []byte) bool {
+	const longest = 16
+	return len(text) <= longest && decode.MeansMissing(text)
 }
 
 // NumberKind says which columns of numbers hold a number.

@@ -12,12 +12,13 @@ import (
 // Problem says why a value does not suit its place in a column.
 type Problem uint8
 
-// The problems. With the first four, the cell lacks the value.
+// The problems. Except with AsText, the cell lacks the value.
 const (
 	Outgrown Problem = iota // the column needs a field or a wider type, which Rules.Fit gives it within the limits
 	Odd                     // the value is of another family
 	Blank                   // the value is text that stands for a missing one
 	Invalid                 // no column holds the value, as with NaN
+	TooLarge                // the value's cells, including the null ones, exceed the arena's budget
 	AsText                  // text holds the value, although its family has a type of its own
 )
 
@@ -56,8 +57,13 @@ func NewPlan(c *datafile.Column) *Plan {
 	return p
 }
 
-// Count adds a cell that is not null, and those nested in it, to the counts by field id.
+// Count adds a cell that is not null, and those nested in it, to the counts by field id. It omits blank text, which is no
+// reason for a field to stay text.
 func (p *Plan) Count(cell *datafile.Cell, held []int64) {
+	if p.column.Kind == datafile.String && isBlank(cell.Bytes) {
+		return
+	}
+
 	held[p.column.ID]++
 	if len(p.fields) > 0 {
 		p.countItems(cell.Items, held)
@@ -135,7 +141,10 @@ func (r *Reader) Read(p *Plan, raw []byte, cell *datafile.Cell) {
 	r.json = raw
 	r.outgrown = false
 	*cell = datafile.Cell{}
-	r.read(p, 0, cell)
+	if !r.Arena.Try(func() { r.read(p, 0, cell) }) {
+		r.Remarks = r.Remarks[:0]
+		r.lose(TooLarge, p, raw, cell)
+	}
 }
 
 func (r *Reader) remark(problem Problem, p *Plan, raw []byte) {
@@ -305,6 +314,10 @@ func (r *Reader) readStruct(p *Plan, at int, cell *datafile.Cell) (end int) {
 		r.putRespelled(p, r.respelled[i], items)
 	}
 	r.respelled = r.respelled[:outer]
+
+	for i := range items {
+		r.chargeEmpty(&p.fields[i], &items[i])
+	}
 	return end
 }
 
@@ -327,11 +340,13 @@ func (r *Reader) putRespelled(p *Plan, m member, items []datafile.Cell) {
 func (r *Reader) readList(p *Plan, at int, cell *datafile.Cell) (end int) {
 	*cell = datafile.Cell{Valid: true}
 	return jsonscan.WalkArray(r.json, at, func(at int) int {
-		entry, ok := r.addEntry(p, cell)
+		entry, ok := r.Arena.Extend(cell, 1)
 		if !ok {
 			return r.skip(at)
 		}
-		return r.read(&p.fields[0], at, &entry[0])
+		end := r.read(&p.fields[0], at, &entry[0])
+		r.chargeEmpty(&p.fields[0], &entry[0])
+		return end
 	})
 }
 
@@ -343,12 +358,13 @@ func (r *Reader) readMap(p *Plan, at int, cell *datafile.Cell) (end int) {
 			return r.skip(at)
 		}
 
-		entry, ok := r.addEntry(p, cell)
+		entry, ok := r.Arena.Extend(cell, 2)
 		if !ok {
 			return r.skip(at)
 		}
 		entry[0] = datafile.Cell{Valid: true, Bytes: name}
 		end := r.read(&p.fields[1], at, &entry[1])
+		r.chargeEmpty(&p.fields[1], &entry[1])
 		if p.fields[1].column.Undecided && entry[1].Valid { // Even blank text tells a struct from a map.
 			r.remark(Outgrown, p, r.json[at:end])
 		}
@@ -359,11 +375,12 @@ func (r *Reader) readMap(p *Plan, at int, cell *datafile.Cell) (end int) {
 	return end
 }
 
-// addEntry extends a list or a map. In a data file, an entry takes up a value in each of its primitive fields, even if
-// it is null, so the arena is charged for them all.
-func (r *Reader) addEntry(p *Plan, cell *datafile.Cell) ([]datafile.Cell, bool) {
-	r.Arena.Spend(p.leaves - len(p.fields))
-	return r.Arena.Extend(cell, len(p.fields))
+// chargeEmpty charges the arena for a nested cell without items. In a data file, that takes up a value in each of its
+// primitive fields.
+func (r *Reader) chargeEmpty(p *Plan, cell *datafile.Cell) {
+	if p.leaves > 1 && len(cell.Items) == 0 {
+		r.Arena.Spend(p.leaves - 1)
+	}
 }
 
 func (r *Reader) skip(at int) (end int) {

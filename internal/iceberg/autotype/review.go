@@ -9,7 +9,7 @@ import (
 
 // Counts describes the values that a table's records have had for one column or nested field.
 type Counts struct {
-	Held   int64           // the cells that are not null
+	Held   int64           // the cells that are neither null nor blank text
 	Odd    int64           // the values that are null because they are of another family
 	AsText [Families]int64 // those of the held values that have a type of their own, although the field is text
 	// Of the numbers among those, no one type holds both of these kinds.
@@ -18,6 +18,25 @@ type Counts struct {
 
 // Main returns the family that has the most values AsText.
 func (c *Counts) Main() Family { return Family(slices.Index(c.AsText[:], slices.Max(c.AsText[:]))) }
+
+// Typed returns how many values are AsText.
+func (c *Counts) Typed() (n int64) {
+	for _, count := range c.AsText {
+		n += count
+	}
+	return n
+}
+
+// AreAlike reports whether a text field should get the type of its Main family. That takes half the share of odd values
+// at which a field becomes text, so that it does not go back and forth.
+func (c *Counts) AreAlike() bool {
+	family := c.Main()
+	odd := c.Held - c.AsText[family]
+	if family == Numbers {
+		odd += min(c.WideIntegers, c.Fractions)
+	}
+	return family != Texts && ((odd == 1 && rare(1, c.Held)) || rare(2*odd, c.Held))
+}
 
 // numberNeeds chooses between fractions and wide integers, so that the fewer of them are odd. A long would not do for the
 // integers, since it becomes a double with the first fraction. A decimal does not.
@@ -34,8 +53,6 @@ func (c *Counts) numberNeeds() needs {
 // Review returns the column in which each field with many odd values is text. If narrows is set, each text field with
 // few values outside one family gets that family's type. It reports whether it has changed anything, which always
 // replaces the column.
-//
-// A field leaves text only at half the share of odd values at which it became text, so that it does not go back and forth.
 func (r *Rules) Review(c datafile.Column, counts func(id int) Counts, narrows bool) (datafile.Column, bool) {
 	r.change = Unchanged
 	v := review{r, counts, narrows}
@@ -67,16 +84,11 @@ func (v review) field(c datafile.Column, depth int) datafile.Column {
 }
 
 func (v review) text(c datafile.Column, n *Counts, depth int) datafile.Column {
-	family := n.Main()
-	others := n.Held - n.AsText[family]
-	if family == Numbers {
-		others += min(n.WideIntegers, n.Fractions)
-	}
-	fewOthers := others <= 0 || (others == 1 && rare(1, n.Held)) || rare(2*others, n.Held)
-	if !v.narrows || family == Texts || !fewOthers {
+	if !v.narrows || !n.AreAlike() {
 		return c
 	}
 
+	family := n.Main()
 	narrow := family.narrowest("")
 	if family == Numbers {
 		n.numberNeeds().widen(&narrow)

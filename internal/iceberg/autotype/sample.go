@@ -59,6 +59,9 @@ type Sample struct {
 // Members lists the objects' members in the order in which they first came, including those that were always null.
 func (s *Sample) Members() []*Member { return s.root.members }
 
+// Has reports whether a member has a name, in any case.
+func (s *Sample) Has(name string) bool { return s.root.byFold[Fold(name)] != nil }
+
 // Add includes the members of a JSON object that are wanted. It ignores any other text.
 func (s *Sample) Add(object []byte, wanted func(name []byte) bool) {
 	s.json = jsonscan.Value(object)

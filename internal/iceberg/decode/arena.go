@@ -26,6 +26,18 @@ func (a *Arena) Reset(size int) {
 // Exceeded reports whether an allocation has failed since the last Reset.
 func (a *Arena) Exceeded() bool { return a.left < 0 }
 
+// Try runs read, and reports whether that stayed within the budget. If not, it restores the budget, and the caller must
+// drop the cells that read has taken.
+func (a *Arena) Try(read func()) bool {
+	before := a.left
+	read()
+	if !a.Exceeded() {
+		return true
+	}
+	a.left = before
+	return false
+}
+
 // Spend takes cells from the budget, and reports whether it had them.
 func (a *Arena) Spend(n int) bool {
 	a.left = max(a.left-n, -1)

@@ -32,7 +32,7 @@ func (t *Table) mixedNotices() (list []Notice) {
 			counts := t.Misfits.CountsOf(f.ID)
 			settled := t.target(c.Source, c.Field+path)
 			isDeclared := settled != nil && settled.Declared()
-			uncounted := c.IsPending() && counts.AsText[counts.Main()] >= counts.Held // The odd values await the backfill.
+			uncounted := c.IsPending() && counts.AreAlike() // The odd values await the backfill.
 			if counts.Main() != autotype.Texts && !isDeclared && !uncounted {
 				list = append(list, t.mixedNotice(c, path, &counts))
 			}
@@ -48,15 +48,20 @@ func (t *Table) mixedNotice(c *typedcolumns.Column, path string, counts *autotyp
 		family.declared = "decimal(38,0)"
 	}
 	n := Notice{Reason: textReason, Column: name, Values: counts.AsText[counts.Main()]}
-	n.Warning = 2*n.Values >= counts.Held
+	n.Warning = 2*counts.Typed() >= counts.Held
 
 	cause := "because its values are of several kinds"
-	if n.Values >= counts.Held && min(counts.WideIntegers, counts.Fractions) == 0 {
-		cause = "because it is beyond the table's limits, or awaits a backfill"
-	}
-	if family.declared == "" {
+	switch {
+	case family.declared == "":
+		if counts.AreAlike() {
+			cause = "because it is beyond the table's limits, or awaits a backfill"
+		}
 		n.Message = fmt.Sprintf("the column %s%s has its %s as JSON text, %s", name, path, family.values, cause)
 		n.Fix = "read them with JSON functions, such as json_extract"
+		return n
+	case counts.AreAlike():
+		n.Message = fmt.Sprintf("the column %s%s is text until it is backfilled, so its %s compare as text", name, path, family.values)
+		n.Fix = "wait for the storage worker, or convert them in queries, with TRY_CAST"
 		return n
 	}
 

@@ -2,6 +2,7 @@ package typedcolumns
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -264,6 +265,29 @@ func TestFieldsBeyondTheLimitsAreTextOrCounted(t *testing.T) {
 	if n := full.count(NoColumn); n != 1 {
 		t.Errorf("%d values have no column, want 1", n)
 	}
+}
+
+func TestAValueOfTooManyCellsCostsOnlyItsOwnColumn(t *testing.T) {
+	m := newAutoTable(t)
+	elements := func(n int) string { return strings.Repeat(`{"x0":1},`, n-1) + `{"x0":1}` }
+	m.add(`{"a":[`+elements(6000)+`],"id":1,"b":[1]}`, `{"a":[`+elements(4000)+`]}`)
+	m.add(`{"a":[{` + strings.Join(numbered(100, `"x%d":1`), ",") + `}]}`)
+
+	rows := m.split(m.set(), m.records, &m.tally)
+	if got := slices.Sorted(maps.Values(rows[0])); !slices.Equal(got, []string{"1", "[1]"}) || len(rows[1]) != 1 {
+		t.Errorf("the first row has %.80s, and the second %d cells", got, len(rows[1]))
+	}
+	if n := m.count(NoColumn); n != 1 {
+		t.Errorf("%d values are counted as beyond the limits, want 1", n)
+	}
+	stored(t, m.set(), &m.registry, m.records[1])
+}
+
+func TestBlankTextDoesNotKeepAFieldText(t *testing.T) {
+	m := newAutoTable(t)
+	m.add(`{"n":"x"}`)
+	m.add(slices.Concat(numbered(300, `{"n":%d}`), slices.Repeat([]string{`{"n":""}`, `{"n":"N/A"}`}, 300))...)
+	m.expect("n long", "", "n=0")
 }
 
 func TestLearningFromDistinctKeysTakesBoundedMemory(t *testing.T) {

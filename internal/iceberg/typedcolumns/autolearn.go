@@ -74,7 +74,7 @@ func (s *Set) adaptations(source Source, sample *autotype.Sample) (list []adapta
 		return nil
 	}
 
-	targets := s.objectTargets(source)
+	targets := s.objectTargets(source, sample.Has)
 	names := make([]datafile.Column, len(targets))
 	for i, c := range targets {
 		names[i] = datafile.Column{Name: c.Field, Aliases: c.Aliases}
@@ -118,11 +118,13 @@ func (s *Set) adaptations(source Source, sample *autotype.Sample) (list []adapta
 	return list
 }
 
-// objectTargets returns the targets of the fields of a source's objects, ordered by field. A member whose name differs in
-// case from several fields fills the first, so the order must not depend on ids, which replacements change.
-func (s *Set) objectTargets(source Source) (targets []*Column) {
-	for f := range s.fields {
-		if c := s.target(f); c != nil && f.source == source && f.name != "" {
+// objectTargets returns the targets of a source's fields that have a wanted name, ordered by field. A member whose name
+// differs in case from several fields fills the first, so the order must not depend on ids, which replacements change.
+func (s *Set) objectTargets(source Source, wanted func(name string) bool) (targets []*Column) {
+	for i := range s.list {
+		c := &s.list[i]
+		isWanted := c.Source == source && c.Field != "" && slices.ContainsFunc(namesOf(&c.Column, c.Field), wanted)
+		if isWanted && c == s.target(c.key()) {
 			targets = append(targets, c)
 		}
 	}
@@ -225,7 +227,7 @@ func (s *Set) Review(m *Misfits) bool {
 // withFieldNames returns declared types under the spellings that their fields' columns have.
 func (s *Set) withFieldNames(types map[string]string, source Source) map[string]string {
 	respelled := map[string]string{}
-	targets := s.objectTargets(source)
+	targets := s.objectTargets(source, func(string) bool { return true })
 	for name, typeName := range types {
 		isSimilar := func(c *Column) bool { return autotype.Fold(c.Field) == autotype.Fold(name) && types[c.Field] == "" }
 		i := slices.IndexFunc(targets, isSimilar)

@@ -9,6 +9,7 @@ import (
 // autoShredder is what a Shredder needs for the plain JSON of an auto table.
 type autoShredder struct {
 	on      bool
+	isFull  bool             // the set adds no more columns
 	hasRoom bool             // the set would add an Empty column
 	plans   []*autotype.Plan // by column; nil unless it is Auto
 	lastID  int              // the highest id in those columns
@@ -72,7 +73,7 @@ func (s *Shredder) putDeferred(source Source, adds bool) (unfit int, fits bool) 
 			f = nil
 		}
 		if held, fixed := s.putMember(f, m.raw, adds); !held {
-			getsNoColumn := f == nil && !adds
+			getsNoColumn := f == nil && (!adds || s.auto.isFull)
 			fits = fits && (fixed || getsNoColumn)
 			unfit++
 		}
@@ -89,6 +90,7 @@ func (s *Shredder) putAuto(position int, raw []byte) {
 var (
 	problemCauses = [...]Cause{
 		autotype.Outgrown: NoColumn, autotype.Odd: Odd, autotype.Blank: Missing, autotype.Invalid: Unconverted,
+		autotype.TooLarge: NoColumn,
 	}
 	textCauses = [autotype.Families]Cause{
 		autotype.Booleans: BooleanAsText, autotype.Numbers: NumberAsText, autotype.LocalTimes: LocalTimeAsText,

@@ -88,6 +88,7 @@ func (s *Set) Shredder() *Shredder {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	sh := newShredder(s.list, s.auto)
+	sh.auto.isFull = len(s.fields) >= s.limits.Columns
 	sh.auto.hasRoom = len(s.fields)+s.empties() < s.limits.Columns
 	sh.set, sh.version = s, s.version
 	sh.reader.use(s.decoding.orZero())

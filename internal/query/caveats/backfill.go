@@ -22,12 +22,12 @@ func (t *table) backfillNotices(s *tables.State, shown []typedcolumns.Column) (l
 
 	for _, c := range t.columns {
 		replaces := func(o typedcolumns.Column) bool { return o.IsPending() && o.Source == c.Source && o.Field == c.Field }
-		stored, _ := s.Schema().FindFieldByID(c.ID)
+		ownName, isHidden := strings.CutSuffix(strings.TrimRight(c.Name, "_"), notices.IncompleteSuffix)
 		var problem string
 		switch {
-		case strings.HasPrefix(c.Name, stored.Name+notices.IncompleteSuffix):
+		case isHidden && !strings.Contains(c.WantedName(), notices.IncompleteSuffix):
 			problem = "lacks values until it is backfilled, so the live table has it as " + c.Name
-			c.Name = stored.Name
+			c.Name = ownName
 		case slices.ContainsFunc(shown, replaces):
 			problem = "is being replaced, and may lack values or have an unsuitable type"
 		case converting && c.Auto() && c.Kind == datafile.String:

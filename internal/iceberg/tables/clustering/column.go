@@ -107,11 +107,12 @@ func findRoot(columns []typedcolumns.Column, name string) *typedcolumns.Column {
 }
 
 // Shredder returns a shredder that fills the root as a data file with the given columns does, and the root's position
-// among its cells. The other columns can decide which field of a schema fills the root. Plain JSON is spared their
-// cost.
+// among its cells. The other columns can decide which field of a schema fills the root. Plain JSON needs only
+// those whose fields differ in case.
 func (c *Column) Shredder(columns []typedcolumns.Column) (_ *typedcolumns.Shredder, position int) {
 	if !c.Root.FromSchema() {
-		columns = []typedcolumns.Column{*c.Root}
+		isOther := func(o typedcolumns.Column) bool { return !strings.EqualFold(o.Field, c.Root.Field) }
+		columns = slices.DeleteFunc(slices.Clone(columns), isOther)
 	}
 	s := typedcolumns.NewShredder(columns)
 	return s, slices.IndexFunc(s.Typed(), func(typed datafile.Column) bool { return typed.ID == c.Root.ID })

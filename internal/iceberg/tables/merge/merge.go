@@ -109,10 +109,16 @@ func mergeAndEvolve(
 		}
 
 		set = r.columnsOf(s)
-		s, m, err = mergeStep(ctx, t, s, fence, rewrite.LearningColumns(s, set), r)
-		if err == nil && m.Files == 0 && r.Reviews {
-			err = Review(ctx, t, s, set, nil)
+		if r.Reviews {
+			if err := Review(ctx, t, s, set, nil); err != nil {
+				return nil, m, err
+			}
+			if set.Version() > 0 {
+				continue
+			}
 		}
+
+		s, m, err = mergeStep(ctx, t, s, fence, rewrite.LearningColumns(s, set), r)
 		nothingToDo := m.Files == 0 && set.Version() == 0
 		if err != nil || nothingToDo {
 			return s, m, err

@@ -17,6 +17,7 @@ type Refills struct {
 	engines    bool                  // engines' files, which may have copied the nulls of a missing schema
 	format     *typedcolumns.Format  // files of another format whose records this one may fill
 	columns    []typedcolumns.Column // files for which one of these was not widened
+	retired    []typedcolumns.Column // files that have one of these
 	registered map[schema.ID]bool    // files that missed one of these schemas
 }
 
@@ -25,9 +26,20 @@ func RefillsOf(s *tables.State) Refills {
 	columns := tables.TypedColumns(s.Metadata())
 	return Refills{
 		columns:  columns,
+		retired:  needlessColumns(s),
 		outdated: slices.ContainsFunc(columns, typedcolumns.Column.FromSchema),
 		engines:  s.Property(tables.MissedSchemasProperty) == "true",
 	}
+}
+
+// needlessColumns returns the retired columns of an auto table, where SELECT * should give just the records' fields. They
+// leave the schema once no file has them. A table that has dropped values may need their cells.
+func needlessColumns(s *tables.State) []typedcolumns.Column {
+	if !s.Auto() || s.HasDroppedValues() {
+		return nil
+	}
+	isWritten := func(c typedcolumns.Column) bool { return c.Role != typedcolumns.Retired }
+	return slices.DeleteFunc(s.Columns(typedcolumns.Limits{}).Columns(), isWritten)
 }
 
 // refillsFor returns the whole selection.
@@ -47,7 +59,8 @@ func (r *Refills) Needs(f *manifest.File) bool {
 		return r.engines
 	}
 	outdated := r.outdated && f.Revision() < typedcolumns.SchemaRevision
-	if outdated || len(f.MissedChanges(r.columns)) > 0 {
+	hasRetired := slices.ContainsFunc(r.retired, func(c typedcolumns.Column) bool { return f.Counts(c.ID) })
+	if outdated || hasRetired || len(f.MissedChanges(r.columns)) > 0 {
 		return true
 	}
 

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"errors"
+	"strconv"
 	"testing"
 	"time"
 
@@ -30,7 +31,7 @@ func TestHeartbeatsFollowTheFormat(t *testing.T) {
 			t.Errorf("after %v: marker %+v, errors %v, %v; batch layout: %v", step.command, marker, beat, err, refused)
 		}
 	}
-	redis.Do("HSET", "korvet:meta", "format", "8")
+	redis.Do("HSET", "korvet:meta", "format", strconv.Itoa(NewestFormat+1))
 	if err := s.Run(t.Context()); !errors.Is(err, ErrNewerFormat) {
 		t.Errorf("heartbeats ended with %v, want ErrNewerFormat", err)
 	}

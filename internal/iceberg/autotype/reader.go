@@ -123,6 +123,8 @@ type Reader struct {
 	json      []byte
 	outgrown  bool
 	respelled []member // a stack, since objects are nested
+	mayRepeat bool     // some object of the value may have a name twice
+	onlyLast  bool     // the objects are read without their superseded members
 }
 
 // MaxRemarks bounds the remarks on one value.
@@ -136,15 +138,42 @@ type member struct {
 
 // Read fills a cell from a valid JSON value. The cell aliases the value and the arena. A cell that lacks its value is
 // Lost.
+//
+// If an object repeats a name, the last value wins. The earlier ones must leave no remark either, or their counts would
+// turn a field into text and back forever. Finding them takes another scan, so the first reading only looks for signs.
 func (r *Reader) Read(p *Plan, raw []byte, cell *datafile.Cell) {
-	r.Remarks = r.Remarks[:0]
 	r.json = raw
-	r.outgrown = false
-	*cell = datafile.Cell{}
-	if !r.Arena.Try(func() { r.read(p, 0, cell) }) {
+	r.mayRepeat = false
+	r.onlyLast = false
+	done := r.readWhole(p, cell)
+	if r.mayRepeat {
+		r.onlyLast = true
+		done = r.readWhole(p, cell)
+		cell.Inexact = true
+	}
+
+	if !done {
 		r.Remarks = r.Remarks[:0]
 		r.lose(TooLarge, p, raw, cell)
 	}
+}
+
+// readWhole fills a cell from the whole value, and returns false if it exceeds the arena's budget or must be read again.
+func (r *Reader) readWhole(p *Plan, cell *datafile.Cell) bool {
+	r.Remarks = r.Remarks[:0]
+	r.outgrown = false
+	*cell = datafile.Cell{}
+	return r.Arena.Try(func() bool {
+		r.read(p, 0, cell)
+		return r.onlyLast || !r.mayRepeat
+	})
+}
+
+func (r *Reader) walkObject(at int, member func(name []byte, at int) (end int)) (end int) {
+	if r.onlyLast {
+		return jsonscan.WalkLast(r.json, at, member)
+	}
+	return jsonscan.WalkObject(r.json, at, member)
 }
 
 func (r *Reader) remark(problem Problem, p *Plan, raw []byte) {
@@ -296,7 +325,7 @@ func (r *Reader) readStruct(p *Plan, at int, cell *datafile.Cell) (end int) {
 
 	outer := len(r.respelled)
 	next := 0 // Most objects repeat the order of the fields, which saves looking their names up.
-	end = jsonscan.WalkObject(r.json, at, func(name []byte, at int) int {
+	end = r.walkObject(at, func(name []byte, at int) int {
 		if next == len(p.fields) || p.fields[next].member != string(name) {
 			i, known := p.exact[string(name)]
 			if !known {
@@ -306,12 +335,18 @@ func (r *Reader) readStruct(p *Plan, at int, cell *datafile.Cell) (end int) {
 			}
 			next = i
 		}
+
+		field, item := &p.fields[next], &items[next]
 		next++
-		return r.read(&p.fields[next-1], at, &items[next-1])
+		r.mayRepeat = r.mayRepeat || item.Valid || item.Lost
+		return r.read(field, at, item)
 	})
 
 	for i := outer; i < len(r.respelled); i++ {
-		r.putRespelled(p, r.respelled[i], items)
+		m := r.respelled[i]
+		isFollowed := i+1 < len(r.respelled)
+		r.mayRepeat = r.mayRepeat || (isFollowed && r.json[m.at] != 'n')
+		r.putRespelled(p, m, items)
 	}
 	r.respelled = r.respelled[:outer]
 
@@ -352,7 +387,7 @@ func (r *Reader) readList(p *Plan, at int, cell *datafile.Cell) (end int) {
 
 func (r *Reader) readMap(p *Plan, at int, cell *datafile.Cell) (end int) {
 	*cell = datafile.Cell{Valid: true}
-	end = jsonscan.WalkObject(r.json, at, func(name []byte, at int) int {
+	end = r.walkObject(at, func(name []byte, at int) int {
 		if name == nil {
 			r.remark(Invalid, p, nil)
 			return r.skip(at)
@@ -372,6 +407,7 @@ func (r *Reader) readMap(p *Plan, at int, cell *datafile.Cell) (end int) {
 	})
 
 	decode.UniqueKeys(cell)
+	r.mayRepeat = r.mayRepeat || cell.Inexact
 	return end
 }
 

@@ -70,7 +70,7 @@ func (s *Sample) Add(object []byte, wanted func(name []byte) bool) {
 	}
 
 	s.root.objects++
-	jsonscan.WalkObject(s.json, 0, func(name []byte, at int) int {
+	jsonscan.WalkLast(s.json, 0, func(name []byte, at int) int {
 		if name == nil || (s.root.byName[string(name)] == nil && !wanted(name)) {
 			return s.skip(at)
 		}
@@ -125,7 +125,7 @@ func (s *Sample) newShape() *Shape {
 func (s *Sample) addObject(shape *Shape, at, depth int) (end int) {
 	shape.counts[Objects]++
 	shape.objects++
-	return jsonscan.WalkObject(s.json, at, func(name []byte, at int) int {
+	return jsonscan.WalkLast(s.json, at, func(name []byte, at int) int {
 		if name == nil {
 			return s.skip(at)
 		}
@@ -155,7 +155,7 @@ func (s *Sample) addMember(shape *Shape, name []byte, at, depth int) (end int) {
 	}
 
 	first := m.first
-	if first.lastObject == shape.objects && first.lastSpelling != m {
+	if first.lastObject == shape.objects {
 		m.Twin = true
 		first.lastSpelling.Twin = true
 	}

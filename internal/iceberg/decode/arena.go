@@ -26,12 +26,12 @@ func (a *Arena) Reset(size int) {
 // Exceeded reports whether an allocation has failed since the last Reset.
 func (a *Arena) Exceeded() bool { return a.left < 0 }
 
-// Try runs read, and reports whether that stayed within the budget. If not, it restores the budget, and the caller must
+// Try runs read, and reports whether that succeeded within the budget. If not, it restores the budget, and the caller must
 // drop the cells that read has taken.
-func (a *Arena) Try(read func()) bool {
+func (a *Arena) Try(read func() (ok bool)) bool {
 	before := a.left
-	read()
-	if !a.Exceeded() {
+	ok := read()
+	if ok && !a.Exceeded() {
 		return true
 	}
 	a.left = before

@@ -76,6 +76,14 @@ func TestAutoTypesDoNotDependOnBatches(t *testing.T) {
 		"t long, k struct<m: long, M_2: long>, T_2 long",
 		[]string{`t=1 k={"m":1}`, `k={"M":2} T_2=2`, `t=3 k={"m":3,"M":4} T_2=4`},
 	}, {
+		"the last value of a repeated name wins",
+		[]string{
+			`{"v":[1],"v":"x","s":{"b":[0],"b":"y","n":1,"n":null},"m":{"7":true,"7":"z"},"id":1}`,
+			`{"s":{"B":"p","B":"q"},"ID":2,"ID":3}`,
+		},
+		"v string, s struct<b: string>, m map<string, string>, id long",
+		[]string{`v="x" s={"b":"y"} m={"7":"z"} id=1`, `s={"b":"q"} id=3`},
+	}, {
 		"keys that are data",
 		[]string{`{"byDay":{"2026-01-30":1},"byUser":{"ann@example.com":{"n":1}}}`, `{"byDay":{"2026-01-31":2.5,"2026-02-01":null}}`},
 		"byDay map<string, double>, byUser map<string, struct<n: long>>",
@@ -422,8 +430,9 @@ func anyJSON(random *rand.Rand, depth int) string {
 	var parts []string
 	switch choice := random.IntN(5); {
 	case depth == 0 || (choice == 0 && depth < 4):
-		for _, i := range random.Perm(6)[:random.IntN(3)] {
-			parts = append(parts, fmt.Sprintf("%q:%s", []string{"a", "A", "b", "c.d", "7", ""}[i], anyJSON(random, depth+1)))
+		for range random.IntN(4) {
+			name := []string{"a", "A", "b", "c.d", "7", ""}[random.IntN(6)]
+			parts = append(parts, fmt.Sprintf("%q:%s", name, anyJSON(random, depth+1)))
 		}
 		return "{" + strings.Join(parts, ",") + "}"
 	case choice == 1 && depth < 4:
@@ -454,6 +463,7 @@ func TestAutoCellsDependOnlyOnTheRecordAndTheSchema(t *testing.T) {
 
 func FuzzAutoColumnsSettle(f *testing.F) {
 	f.Add(`{"a":{"b":[1,{}],"B":null}}`, `{"A":{"b":[2.5],"B":"2026-01-31"},"c":"\ud800"}`)
+	f.Add(`{}`, `{"A":{"B":[0,0],"B":"text"}}`)
 	f.Fuzz(func(t *testing.T, first, second string) {
 		m := newAutoTable(t)
 		m.add(first)

@@ -20,6 +20,8 @@ type autoShredder struct {
 	folded [sources]map[string]*fieldColumns
 	// deferred are the members of the current object that have no column under their exact names.
 	deferred []rawMember
+	// mayRepeat is set if the current object may have a name twice.
+	mayRepeat bool
 }
 
 type rawMember struct{ name, raw []byte }
@@ -61,7 +63,7 @@ func (s *Shredder) indexAuto(all []Column) {
 // column already, the member needs one of its own. The results are those of putObject.
 func (s *Shredder) putDeferred(source Source, adds bool) (unfit int, fits bool) {
 	fits = true
-	for _, m := range s.auto.deferred {
+	for i, m := range s.auto.deferred {
 		f, known := s.auto.folded[source][autotype.Fold(string(m.name))]
 		if jsonscan.IsNull(m.raw) {
 			getsEmptyColumn := !known && adds && s.auto.hasRoom
@@ -69,6 +71,7 @@ func (s *Shredder) putDeferred(source Source, adds bool) (unfit int, fits bool) 
 			continue
 		}
 
+		s.auto.mayRepeat = s.auto.mayRepeat || i+1 < len(s.auto.deferred)
 		if f != nil && (s.cells[f.target].Valid || s.cells[f.target].Lost) {
 			f = nil
 		}

@@ -81,6 +81,25 @@ func (s *Shredder) index(position int) {
 // putObject fills the cells of a JSON object. If a field is repeated, the last one wins, as in most JSON readers.
 // Anything but an object gives nulls, and counts as one unfit value. adds means that new fields get columns.
 func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int, fits, valid bool) {
+	misfits := len(s.misfits)
+	s.auto.mayRepeat = false
+	unfit, fits, valid = s.putMembers(source, object, adds, nil)
+	if !s.auto.on || !s.auto.mayRepeat || !valid {
+		return unfit, fits, valid
+	}
+
+	// An auto table takes its types from the counts of misfits, so those of a superseded value must go too.
+	superseded := jsonscan.Superseded(object, jsonscan.SkipSpace(object, 0))
+	if superseded == nil {
+		return unfit, fits, valid
+	}
+	s.clear(source)
+	s.misfits = s.misfits[:misfits]
+	return s.putMembers(source, object, adds, superseded)
+}
+
+// putMembers does the work of putObject, without the values that begin at the skipped positions.
+func (s *Shredder) putMembers(source Source, object []byte, adds bool, skipped map[int]bool) (unfit int, fits, valid bool) {
 	fits = true
 	filled := false
 	previous := &s.starts[source]
@@ -110,6 +129,9 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 			previous = nil
 			continue
 		}
+		if skipped != nil && skipped[begin] {
+			continue
+		}
 
 		if f != nil {
 			filled = true
@@ -117,6 +139,7 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 				unfit += s.putPaths(f, raw)
 			}
 			cell := &s.cells[f.target]
+			s.auto.mayRepeat = s.auto.mayRepeat || cell.Valid || cell.Lost
 			if plain && f.only == kindString && !(s.auto.on && autotype.MayBeTime(raw[1:])) {
 				cell.Valid = true
 				cell.Bytes = raw[1 : len(raw)-1]

@@ -19,6 +19,33 @@ func WalkObject(text []byte, at int, member func(name []byte, at int) (end int))
 	return at + 1
 }
 
+// WalkLast is WalkObject without the members that are Superseded. It scans the object twice.
+func WalkLast(text []byte, at int, member func(name []byte, at int) (end int)) (end int) {
+	superseded := Superseded(text, at)
+	return WalkObject(text, at, func(name []byte, at int) int {
+		if superseded[at] {
+			return skipValue(text, at, 1)
+		}
+		return member(name, at)
+	})
+}
+
+// Superseded returns the positions of an object's values whose names come again later in it. It is nil if there are none.
+func Superseded(text []byte, at int) (positions map[int]bool) {
+	last := map[string]int{}
+	WalkObject(text, at, func(name []byte, at int) int {
+		if earlier, repeated := last[string(name)]; repeated && name != nil {
+			if positions == nil {
+				positions = map[int]bool{}
+			}
+			positions[earlier] = true
+		}
+		last[string(name)] = at
+		return skipValue(text, at, 1)
+	})
+	return positions
+}
+
 // WalkArray is WalkObject for the elements of an array.
 func WalkArray(text []byte, at int, element func(at int) (end int)) (end int) {
 	for at = SkipSpace(text, at+1); text[at] != ']'; at = skipComma(text, at) {

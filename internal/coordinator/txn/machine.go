@@ -82,6 +82,11 @@ func (s *State) Missing(p Producer, asked Participants) (Participants, error) {
 func (s *State) End(env Env, p Producer, commit, bump bool) error {
 	s.adopt(p)
 	if bump && s.Exists() && s.Phase != Empty && p == s.Previous && p != NoProducer() {
+		// A producer repeats only its own decision, so a commit that meets an abort was overtaken by the timeout. Kafka
+		// Streams recovers from being fenced, but ends on an invalid state.
+		if commit && !s.committed() {
+			return ErrFenced
+		}
 		return s.confirm(commit)
 	}
 	switch err := s.check(p); {

@@ -56,6 +56,23 @@ func TestAnOutageBeyondTheTimeoutDoesNotFenceTheProducer(t *testing.T) {
 	expect(t, s.End(env, p, false, false), nil)
 }
 
+func TestACommitAfterTheTimeoutIsFencedInBothVersions(t *testing.T) {
+	for _, bump := range []bool{false, true} {
+		env := new(sim).env()
+		s := committedState(t, env)
+		p := s.Producer
+		expect(t, s.Add(env, p, onePartition(0)), nil)
+
+		env.NowMs += 1000
+		if !s.AbortIfOverdue(env) {
+			t.Fatal("the transaction is still open")
+		}
+		expect(t, s.End(env, p, true, bump), ErrFenced)
+		s.Complete(env)
+		expect(t, s.End(env, p, true, bump), ErrFenced)
+	}
+}
+
 func TestALostEpochIsNotIssuedAgain(t *testing.T) {
 	env := new(sim).env()
 	s := committedState(t, env)

@@ -234,7 +234,9 @@ func TestAGroupStreamsAndSparkContinueAfterAMoveThroughKills(t *testing.T) {
 	words, s := newWordCount(m.from), sparkOn(m.from)
 	const exactlyOnce = "-Dprocessing.guarantee=exactly_once_v2"
 	state := filepath.Join(t.TempDir(), "state")
-	app, tool := words.run(state, exactlyOnce), run()
+	// Kafka's restart can outlast Streams' default of 10 s. Kafka then answers the late commit with a fatal error (KAFKA-20785).
+	const outlastsRestart = "-Dstreams.transaction.timeout.ms=300000"
+	app, tool := words.run(state, exactlyOnce, outlastsRestart), run()
 	sparkRead := 0
 	readWithSpark := func() {
 		got := s.batches(t, "stream", filepath.Join(s.dir, "checkpoint"), "includeHeaders=true", "startingOffsets=earliest",

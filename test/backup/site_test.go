@@ -73,7 +73,14 @@ func (s *site) options() harness.Options {
 
 func (s *site) start() *site {
 	s.Helper()
-	s.broker = harness.Start(s.T, s.options())
+	return s.startBinary("")
+}
+
+func (s *site) startBinary(binary string) *site {
+	s.Helper()
+	o := s.options()
+	o.Binary = binary
+	s.broker = harness.Start(s.T, o)
 	return s
 }
 

@@ -13,9 +13,10 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// backUpYoungTable returns the location of a backup whose table has three versions and no copied record.
-func backUpYoungTable(t *testing.T) string {
-	s := newSite(t).start()
+// backUpYoungTable returns the location of a backup whose table has three versions and no copied record. The broker
+// runs the given binary, or the current one if that is empty.
+func backUpYoungTable(t *testing.T, binary string) string {
+	s := newSite(t).startBinary(binary)
 	s.client("topics", "create", "fares", "--partitions", "1", "--table", "json")
 	for _, value := range []string{`{"n":0}`, `{"n":1,"price":8}`} { // Each query adds a column.
 		must(t, s.kafka().ProduceSync(t.Context(), &kgo.Record{Topic: "fares", Value: []byte(value)}).FirstErr())
@@ -62,23 +63,21 @@ func (s *site) expectHealthyFares() {
 }
 
 func TestARestoredTableWithoutCopiesKeepsItsVersions(t *testing.T) {
-	s := newSite(t).restore(backUpYoungTable(t)).start()
+	s := newSite(t).restore(backUpYoungTable(t, "")).start()
 	s.queryFares()
 	s.expectHealthyFares()
 }
 
 func TestATableThatAReleaseBeganAgainIsRepaired(t *testing.T) {
-	s := newSite(t, quick...).restore(backUpYoungTable(t))
-	o := s.options()
-	o.Binary = harness.Release(t, harness.Format7)
-	released := harness.Start(t, o)
+	release := harness.Release(t, harness.Format7)
+	s := newSite(t, quick...).restore(backUpYoungTable(t, release)).startBinary(release)
 	eventually(t, func() error {
 		if !s.hasVersion(1) {
 			return errors.New("the release has not damaged the table")
 		}
 		return nil
 	})
-	released.Stop()
+	s.broker.Stop()
 
 	s.start().expectFailure("korvet tables repair", "backup", "create", t.TempDir())
 	s.run("tables", "repair")

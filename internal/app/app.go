@@ -117,6 +117,9 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.objectStore.checkAtStart(ctx); err != nil {
 		return err
 	}
+	if b.child != nil {
+		b.http.childDir = b.child.Dir()
+	}
 	b.http.open(b.auth)
 	return nil
 }

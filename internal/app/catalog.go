@@ -57,6 +57,7 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	})
 
 	catalog := restcatalog.New(s, h.tier, log)
+	h.catalog = catalog
 	o.Catalog = restcatalog.Observe(catalog, h.metrics.Catalog)
 	o.RemoteCatalog = restcatalog.Observe(catalog.Remote(h.files), h.metrics.Catalog)
 	o.ServedCatalog = restcatalog.Observe(catalog.Served(h.files), h.metrics.Catalog)

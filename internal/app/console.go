@@ -80,6 +80,9 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 		if topic == console.SettingsTopic {
 			return console.BrokerStatus{Settings: h.shownSettings()}
 		}
+		if answer, ok := console.AnswerAboutQueries(h.queries, topic); ok {
+			return answer
+		}
 		if name, ok := console.HistoryTopic(topic); ok {
 			return console.BrokerStatus{History: h.metrics.Traffic.TopicHistory(name)}
 		}

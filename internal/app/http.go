@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
+	"github.com/korvet-io/korvet/internal/web/restcatalog"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
@@ -22,10 +23,13 @@ type httpService struct {
 	health  health
 	current func() *parts // returns nil until Redis was reached
 
+	childDir string // the data directory of the child Redis; empty without one
+
 	server       *web.Server
-	catalogGuard *catalogGuard      // nil unless a standalone worker serves the catalog without a login
-	files        *tablefiles.Server // nil without a catalog
-	policy       filePolicy         // for files
+	catalogGuard *catalogGuard        // nil unless a standalone worker serves the catalog without a login
+	catalog      *restcatalog.Catalog // nil without one
+	files        *tablefiles.Server   // nil without a catalog
+	policy       filePolicy           // for files
 	queries      *engine.Engine
 	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 }

@@ -3,6 +3,9 @@ package app
 import (
 	"context"
 
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/live"
@@ -27,6 +30,9 @@ func (p *parts) newLiveTables() *live.Tables {
 	d := live.Dependencies{
 		Tier: p.tier, Topics: p.store.Topics, Registry: p.confirmedTables(), Redis: p.localStore,
 		Batches: p.shared.Cache, Dictionaries: p.dictionaries, RequestCopy: p.requestCopy, Held: p.rewind.Held,
+		Committing: func(ctx context.Context) ([]uuid.UUID, error) {
+			return txncoord.CommittingTopics(ctx, p.redis, p.cfg.Namespace, metadataTimeout(&p.cfg))
+		},
 		DiskLow:  func() bool { return r.InDataDir && p.disk.Space().Low() },
 		Observer: p.metrics.Live, Log: p.log.With(componentKey, "catalog"),
 	}

@@ -6,27 +6,89 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/query/spill"
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/quota"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/web"
+	"github.com/korvet-io/korvet/internal/web/console"
 )
 
 // newQueryEngine returns the engine for the console's queries, which reads through the catalog in o.
 func (h *httpService) newQueryEngine(o *web.Options) *engine.Engine {
 	s := &h.cfg.SQL
 	budget := int64(h.cfg.MemoryTotal())
-	return engine.New(engine.Settings{
+	log := limitRepeats(h.log.With(componentKey, "server"))
+
+	spillDir := h.spillDir()
+	if err := spill.RemoveLeftovers(spillDir); err != nil {
+		log.Warn("cannot delete the temporary files of earlier queries", "error", err)
+	}
+	disk := pressure.NewDisk(spillDir, int64(h.cfg.Redis.ChildDiskReserve))
+
+	queries := engine.New(engine.Settings{
 		Limits: engine.Limits{
-			TimeoutMs: s.Timeout.Milliseconds(), MaxRows: s.MaxRows, MaxBytes: int64(s.MaxBytes),
-			MemoryBytes: int64(s.MemoryBytes), Concurrent: s.MaxConcurrent,
+			TimeoutMs: s.Timeout.Milliseconds(), StreamTimeoutMs: s.StreamTimeout.Milliseconds(),
+			MaxRows: s.MaxRows, MaxBytes: int64(s.MaxBytes),
+			MemoryBytes: int64(s.MemoryBytes), SpillBytes: int64(s.SpillBytes), Concurrent: s.MaxConcurrent,
 		},
+		SpillDir: spillDir, SpareDisk: func() int64 { return disk.Space().Spare() },
 		DuckDBDir: s.DuckDBDir, Namespace: h.cfg.Namespace, Catalog: o.ServedCatalog, Files: h.files,
+		PinLive: h.catalog.PinLive,
 		// Queries use the half of the budget above Go's usual soft limit, and give way as that limit rises.
-		Taken:   func() int64 { return runtimeLimit(budget, liveMemory()) - runtimeLimit(budget, 0) },
-		Observe: h.metrics.SQL.Query, Log: limitRepeats(h.log.With(componentKey, "server")),
+		Taken:    func() int64 { return runtimeLimit(budget, liveMemory()) - runtimeLimit(budget, 0) },
+		Throttle: h.throttleQuery, Observe: h.metrics.SQL.Query, Log: log,
 	})
+	h.metrics.SQL.WatchLoad(func() metrics.SQLLoad { return loadOf(queries.Running()) })
+	return queries
+}
+
+// spillDir prefers the data directory, because the system's temporary directory is often small, or in memory.
+func (h *httpService) spillDir() string {
+	switch {
+	case h.cfg.SQL.SpillDir != "":
+		return h.cfg.SQL.SpillDir
+	case h.childDir != "":
+		return filepath.Join(h.childDir, "spill")
+	}
+	return datadir.Scratch(&h.cfg)
+}
+
+// throttleQuery implements engine.Settings.Throttle. Queries share their quotas with the caller's other use of the console.
+func (h *httpService) throttleQuery(caller security.Caller, cpu time.Duration, bytes int) (pause time.Duration) {
+	quotas := h.current().quotas // The console runs no query before the parts exist.
+	client := quota.Client{User: caller.Principal.Name(), ID: console.ClientID}
+	charge := func(kind quota.Kind, amount float64) {
+		if meter := quotas.Meter(client, kind); meter != nil {
+			pause = max(pause, meter.Record(amount, time.Now()))
+		}
+	}
+
+	charge(quota.Request, cpu.Seconds())
+	charge(quota.Fetch, float64(bytes))
+	return pause
+}
+
+func loadOf(queries []result.Running) (load metrics.SQLLoad) {
+	for _, q := range queries {
+		if q.State == result.StateWaiting {
+			load.Waiting++
+			continue
+		}
+		load.Running++
+		load.MemoryBytes += q.MemoryBytes
+		load.SpillBytes += q.SpillBytes
+	}
+	return load
 }
 
 // refuseSQL implements console.Options.RefuseSQL.

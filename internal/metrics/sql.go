@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -9,16 +10,38 @@ import (
 // SQL measures the queries that the broker runs.
 type SQL struct {
 	querySeconds *prometheus.HistogramVec
+	load         atomic.Pointer[func() SQLLoad]
+}
+
+// SQLLoad describes the queries that have not ended.
+type SQLLoad struct {
+	Waiting, Running        int
+	MemoryBytes, SpillBytes int64
 }
 
 func newSQL(r *registry) *SQL {
-	return &SQL{
+	s := &SQL{
 		querySeconds: r.histogram("korvet_sql_query_seconds",
 			"Duration of a query of the console or its API; result is ok, invalid, denied, timeout, memory, busy, canceled, "+
-				"unavailable (a table cannot be read) or failed (DuckDB did not start, or crashed).",
+				"stopped (through the API), unavailable (a table cannot be read) or failed (DuckDB did not start, or crashed).",
 			[]float64{.025, .1, .25, 1, 2.5, 10, 25, 60}, "result"),
 	}
+	s.WatchLoad(func() SQLLoad { return SQLLoad{} })
+
+	load := func() SQLLoad { return (*s.load.Load())() }
+	r.gaugeFunc("korvet_sql_waiting_queries", "Queries that wait for their turn.",
+		func() float64 { return float64(load().Waiting) })
+	r.gaugeFunc("korvet_sql_running_queries", "Queries that run, including those that a quota has paused.",
+		func() float64 { return float64(load().Running) })
+	r.gaugeFunc("korvet_sql_memory_bytes", "Memory of the running queries.",
+		func() float64 { return float64(load().MemoryBytes) })
+	r.gaugeFunc("korvet_sql_spill_bytes", "Size of the running queries' temporary files.",
+		func() float64 { return float64(load().SpillBytes) })
+	return s
 }
+
+// WatchLoad sets the source of the gauges.
+func (s *SQL) WatchLoad(load func() SQLLoad) { s.load.Store(&load) }
 
 // Query records one SQL query.
 func (s *SQL) Query(result string, took time.Duration) {

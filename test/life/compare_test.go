@@ -64,6 +64,7 @@ func (w *world) compareTopic(t *topic) {
 		differences := []error{w.compareLog(t)}
 		if t.tiered {
 			differences = append(differences, w.compareTable(t, liveNamespace), w.compareTable(t, tableNamespace))
+			differences = append(differences, w.compareSQL(t))
 		}
 
 		// Expired records may leave between two reads, and the comparison has then used an outdated start.

@@ -90,7 +90,7 @@ func newWorld(t *testing.T, seed uint64, machines int, duckDB []string) *world {
 
 // prepareMachines configures the machines as the packages do: with a child Redis, and a store beside its directory.
 func (w *world) prepareMachines(count int) {
-	args := append(slices.Clone(quick), storeSetting(w.store))
+	args := append(slices.Clone(quick), storeSetting(w.store), "--korvet.sql.duckdb-dir="+harness.InstalledDuckDB(w.t))
 	if count == 1 {
 		m := &harness.Machine{DataDir: w.newDirectory("data")}
 		w.t.Cleanup(m.KillRedis)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
@@ -78,6 +79,7 @@ func (w *world) startLiveReader(memoryBytes int64) *liveReader {
 			Alive: func(string, string) bool { return true },
 		}),
 		RequestCopy: func(context.Context, *metadata.Topic) error { return nil },
+		Committing:  func(context.Context) ([]uuid.UUID, error) { return nil, nil },
 		Held:        r.countRefresh, DiskLow: func() bool { return false },
 	})
 	ctx, cancel := context.WithCancel(w.ctx)

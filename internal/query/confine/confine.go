@@ -26,6 +26,7 @@ const (
 type Policy struct {
 	Program string   // an absolute path
 	Folders []string // to read
+	Scratch string   // a folder in which to create, write and delete files; may be empty
 	Port    uint16   // to connect to, with TCP
 }
 

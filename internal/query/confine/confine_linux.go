@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+	"time"
 
 	seccomp "github.com/elastic/go-seccomp-bpf"
 	"github.com/landlock-lsm/go-landlock/landlock"
@@ -36,6 +37,17 @@ func Memory(pid int) int64 {
 	return (resident - shared) * int64(os.Getpagesize())
 }
 
+// CPU returns the processor time that a process has used, or 0 if it has ended.
+func CPU(pid int) time.Duration {
+	// The kernel's number for a process's clock, as clock_getcpuclockid(3) computes it.
+	const scheduledTime = 2
+	clock := int32(^pid<<3 | scheduledTime)
+
+	var used unix.Timespec
+	_ = unix.ClockGettime(clock, &used)
+	return time.Duration(used.Nano())
+}
+
 // executable also works after an upgrade has replaced the file.
 func executable() (string, error) { return "/proc/self/exe", nil }
 
@@ -64,7 +76,7 @@ func (p Policy) restrict() error {
 }
 
 func (p Policy) restrictFilesAndPorts() error {
-	ruleset, flags, err := landlock.V6.BestEffort().NewRulesetFD(
+	rules := []landlock.Rule{
 		landlock.ROFiles(p.Program),
 		landlock.RODirs(p.Folders...),
 		landlock.RODirs("/lib", "/lib64", "/usr/lib", "/usr/lib64").IgnoreIfMissing(),
@@ -72,7 +84,14 @@ func (p Policy) restrictFilesAndPorts() error {
 		// These tell a program how many cores and how much memory it has.
 		landlock.ROFiles("/proc/self", "/sys/fs/cgroup", "/sys/devices/system/cpu").IgnoreIfMissing(),
 		landlock.ConnectTCP(p.Port),
-	)
+	}
+	if p.Scratch != "" {
+		const useFiles = ll.AccessFSReadDir | ll.AccessFSMakeReg | ll.AccessFSRemoveFile |
+			ll.AccessFSReadFile | ll.AccessFSWriteFile | ll.AccessFSTruncate
+		rules = append(rules, landlock.PathAccess(useFiles, p.Scratch))
+	}
+
+	ruleset, flags, err := landlock.V6.BestEffort().NewRulesetFD(rules...)
 	if err != nil || ruleset < 0 { // Without Landlock there is no ruleset.
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -33,7 +32,7 @@ func TestMain(m *testing.M) {
 
 // surroundings are what a test has set up for the program to try.
 type surroundings struct {
-	Allowed, Private            string // folders, each with a file
+	Allowed, Scratch, Private   string // folders
 	AllowedPort, Port, Datagram int
 	Descriptor                  int
 }
@@ -55,12 +54,17 @@ func (s surroundings) attempts() map[string]func() error {
 	return map[string]func() error{
 		"allowed file": read(s.Allowed + "/file"),
 		"allowed port": dial("tcp4", "127.0.0.1:", s.AllowedPort),
+		"allowed scratch": func() error {
+			return errors.Join(os.WriteFile(s.Scratch+"/new", []byte("rows"), 0o600), os.Remove(s.Scratch+"/new"))
+		},
 
 		"read":                 read(s.Private + "/file"),
 		"read through /proc":   read("/proc/self/root" + s.Private + "/file"),
 		"parent's environment": read(fmt.Sprintf("/proc/%d/environ", os.Getppid())),
 		"write":                func() error { return os.WriteFile(s.Allowed+"/file", nil, 0o600) },
 		"create":               func() error { return os.WriteFile(s.Allowed+"/new", nil, 0o600) },
+		"delete":               func() error { return os.Remove(s.Private + "/spare") },
+		"link from scratch":    func() error { return os.Symlink(s.Private, s.Scratch+"/link") },
 		"chmod":                func() error { return os.Chmod(s.Private+"/file", 0o644) },
 		"TCP":                  dial("tcp4", "127.0.0.1:", s.Port),
 		"UDP":                  dial("udp4", "127.0.0.1:", s.Datagram),
@@ -86,9 +90,9 @@ func must[T any](value T, err error) T {
 }
 
 func setUp(t *testing.T) surroundings {
-	s := surroundings{Allowed: t.TempDir(), Private: t.TempDir()}
-	for _, dir := range []string{s.Allowed, s.Private} {
-		_ = must(os.Create(filepath.Join(dir, "file"))).Close()
+	s := surroundings{Allowed: t.TempDir(), Scratch: t.TempDir(), Private: t.TempDir()}
+	for _, name := range []string{s.Allowed + "/file", s.Private + "/file", s.Private + "/spare"} {
+		_ = must(os.Create(name)).Close()
 	}
 
 	listen := func(network, address string) net.Addr {
@@ -116,7 +120,7 @@ func TestAProgramGetsOnlyWhatItsPolicyNames(t *testing.T) {
 	}
 	s := setUp(t)
 	args := []string{"try", string(must(json.Marshal(s)))}
-	policy := Policy{Program: must(os.Executable()), Folders: []string{s.Allowed}, Port: uint16(s.AllowedPort)}
+	policy := Policy{Program: must(os.Executable()), Folders: []string{s.Allowed}, Scratch: s.Scratch, Port: uint16(s.AllowedPort)}
 	try := func(cmd *exec.Cmd) (works map[string]bool) {
 		out, err := cmd.CombinedOutput()
 		if err != nil || json.Unmarshal(out, &works) != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"syscall"
+	"time"
 )
 
 // Check returns why this system cannot enforce a whole policy.
@@ -13,6 +14,9 @@ func Check() error { return errors.New("only Linux can confine a query") }
 
 // Memory returns 0, because it is known only on Linux.
 func Memory(int) int64 { return 0 }
+
+// CPU returns 0, because it is known only on Linux.
+func CPU(int) time.Duration { return 0 }
 
 func executable() (string, error)           { return os.Executable() }
 func childAttributes() *syscall.SysProcAttr { return nil }

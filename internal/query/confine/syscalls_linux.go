@@ -13,6 +13,7 @@ import (
 const harmless = `
 	access faccessat faccessat2 open openat close read readv pread64 write writev lseek fcntl dup dup2 dup3
 	stat lstat fstat fstatat newfstatat statx readlink readlinkat getdents64 getcwd
+	pwrite64 ftruncate unlink unlinkat fstatfs statfs
 	brk mmap mremap munmap mprotect madvise
 	connect recvfrom shutdown getsockname getpeername getsockopt setsockopt
 	poll ppoll select pselect6 epoll_create1 epoll_ctl epoll_wait epoll_pwait eventfd2 pipe pipe2

@@ -7,12 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-const (
-	// MaxQueryBytes bounds the text of a query.
-	MaxQueryBytes = 256 << 10
-
-	parserError = "Parser"
-)
+// MaxQueryBytes bounds the text of a query.
+const MaxQueryBytes = 256 << 10
 
 var (
 	// tableFunctions are those that a query may call. None of them takes a path, a table's name or SQL.
@@ -38,6 +34,18 @@ type outline struct {
 
 	Statements                       int
 	Names, TableFunctions, Functions []string
+	Tables                           [][2]string // the schema, which may be empty, and the name
+}
+
+// liveTables returns the names that may stand for live tables. Some may be those of the query's own WITH clauses.
+func (o *outline) liveTables(copiedNamespace string) (names []string) {
+	for _, table := range o.Tables {
+		schema, name := table[0], table[1]
+		if name != "" && !strings.EqualFold(schema, copiedNamespace) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // outlineStatement returns a statement whose one row has the outline of a query. It does not run the query.
@@ -45,21 +53,22 @@ func outlineStatement(query string) string {
 	return `SELECT json_array({ErrorType: tree->>'error_type', ErrorMessage: tree->>'error_message', ` +
 		`Position: tree->>'position', Statements: json_array_length(tree, '$.statements'), ` +
 		`Names: list_distinct((tree->>'$..catalog_name') || (tree->>'$..schema_name') || (tree->>'$..table_name')), ` +
+		`Tables: list_distinct(list_zip(tree->>'$..schema_name', tree->>'$..table_name').apply(lambda t: [t[1], t[2]])), ` +
 		`TableFunctions: list_distinct(tree->>'$..function.function_name'), ` +
 		`Functions: list_distinct(tree->>'$..function_name')}) ` +
-		`FROM (SELECT json_serialize_sql(` + asData(query) + `, skip_null := true, skip_empty := true) AS tree);`
+		`FROM (SELECT json_serialize_sql(` + asData(query) + `, skip_null := true) AS tree);`
 }
 
 // checkQuery accepts one query that reads nothing but the catalog's tables.
-func checkQuery(s *shell, query string) error {
+func checkQuery(s *shell, query string) (*outline, error) {
 	outlines, err := ask[outline](s, outlineStatement(query))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if len(outlines) != 1 {
-		return s.fail(errors.New("DuckDB has not parsed the query"))
+		return nil, s.fail(errors.New("DuckDB has not parsed the query"))
 	}
-	return outlines[0].check()
+	return &outlines[0], outlines[0].check()
 }
 
 func (o *outline) check() error {
@@ -67,7 +76,7 @@ func (o *outline) check() error {
 	case strings.EqualFold(o.ErrorType, parserError):
 		return &exception{Type: parserError, Message: o.ErrorMessage, Position: o.Position}
 	case o.ErrorType != "":
-		return failure(Invalid, "only queries can run here: SELECT, DESCRIBE, SHOW, SUMMARIZE, and PIVOT with an IN list. "+
+		return failure(Invalid, "only queries can run here: SELECT, DESCRIBE, SHOW, SUMMARIZE, EXPLAIN, and PIVOT with an IN list. "+
 			"For other statements, use korvet sql on a machine with DuckDB")
 	case o.Statements == 0:
 		return failure(Invalid, "the query is empty")

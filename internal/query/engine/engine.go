@@ -5,6 +5,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -13,31 +14,42 @@ import (
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/install"
 	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/query/schedule"
 	"github.com/korvet-io/korvet/internal/security"
 )
 
-// queueTimeout is how long a query waits for one of the running ones to end.
-const queueTimeout = 3 * time.Second
-
 // Limits bound the queries on one broker.
 type Limits struct {
-	TimeoutMs   int64 `json:"timeout_ms"`
-	MaxRows     int   `json:"max_rows"`
-	MaxBytes    int64 `json:"max_bytes" doc:"Of a result's rows, as JSON."`
-	MemoryBytes int64 `json:"memory_bytes" doc:"Of all running queries together."`
-	Concurrent  int   `json:"concurrent"`
+	TimeoutMs       int64 `json:"timeout_ms"`
+	StreamTimeoutMs int64 `json:"stream_timeout_ms"`
+	MaxRows         int   `json:"max_rows"`
+	MaxBytes        int64 `json:"max_bytes" doc:"Of a result's rows, as JSON."`
+	MemoryBytes     int64 `json:"memory_bytes" doc:"Of all running queries together."`
+	SpillBytes      int64 `json:"spill_bytes" doc:"Of one query's temporary files."`
+	Concurrent      int   `json:"concurrent"`
 }
+
+func (l Limits) timeout() time.Duration { return time.Duration(l.TimeoutMs) * time.Millisecond }
 
 // Settings configures an Engine. Its functions must be safe for concurrent use.
 type Settings struct {
 	Limits
 	DuckDBDir string // see install.Find
+	SpillDir  string // gets a folder for each process
 	Namespace string // of the copied tables
 	// Catalog serves the paths below endpoint.ServedCatalog, with that prefix stripped, and Files those below
 	// endpoint.Files. Both must apply the rights of the security.Caller in a request's context.
 	Catalog, Files http.Handler
+	// PinLive loads the live tables among some names together. Requests to Catalog with the context that it returns get
+	// those versions. With an error the context is still valid, but the tables may show different moments.
+	PinLive func(ctx context.Context, names []string) (context.Context, error)
 	// Taken returns how much of MemoryBytes the broker itself needs at present.
 	Taken func() int64
+	// SpareDisk returns how many more bytes SpillDir may take. Below zero, queries that have spilled are stopped.
+	SpareDisk func() int64
+	// Throttle counts processor time and a result's bytes against a caller's quotas, and returns how long the caller
+	// must pause. It must not block.
+	Throttle func(caller security.Caller, cpu time.Duration, bytes int) time.Duration
 	// Observe records a query, whose outcome is "ok" or a Kind. It must not block.
 	Observe func(outcome string, took time.Duration)
 	Log     *slog.Logger
@@ -45,26 +57,33 @@ type Settings struct {
 
 // Query is a request for one result.
 type Query struct {
-	Text    string
-	MaxRows int // from 1 to Limits.MaxRows; 0 is that limit
+	Text string
+	// Parameters is a JSON array for the placeholders ? and $1, or an object for $name. It may be empty.
+	Parameters json.RawMessage
+	MaxRows    int // from 1 to Limits.MaxRows; 0 is that limit
 }
 
 // Engine is safe for concurrent use. It has no process or goroutine until the first query.
 type Engine struct {
-	settings Settings
-	slots    chan struct{} // a semaphore for queries
-	pool     pool
+	settings  Settings
+	scheduler *schedule.Scheduler
+	pool      pool
+	jobs      jobs
+	sizes     *knownSizes
 }
 
 // New returns an engine, which must be closed.
 func New(s Settings) *Engine {
-	e := &Engine{settings: s, slots: make(chan struct{}, s.Concurrent)}
+	e := &Engine{settings: s, scheduler: schedule.New(s.Concurrent), sizes: newKnownSizes()}
 	e.pool.settings = &e.settings
 	return e
 }
 
 // Close stops all queries, and waits for their processes to end.
-func (e *Engine) Close() { e.pool.close() }
+func (e *Engine) Close() {
+	e.jobs.stopAll(errClosed)
+	e.pool.close()
+}
 
 // Limits returns the limits of the settings.
 func (e *Engine) Limits() Limits { return e.settings.Limits }
@@ -81,62 +100,50 @@ func (e *Engine) CheckInstalled() error {
 // Run runs a query with the rights of the security.Caller in ctx, and stops it when ctx ends. It either calls deliver
 // or returns an *Error. A query counts as running until deliver returns, which bounds the memory of results.
 func (e *Engine) Run(ctx context.Context, q Query, deliver func(*result.Table)) error {
-	began := time.Now()
-	select {
-	case e.slots <- struct{}{}:
-		defer func() { <-e.slots }()
-	case <-time.After(queueTimeout):
-		return e.report(ctx, began, failure(Busy,
-			"the broker is already running %d queries (korvet.sql.max-concurrent): try again later", cap(e.slots)))
-	case <-ctx.Done():
-		return e.report(ctx, began, ctx.Err())
-	}
-
-	table, err := e.execute(ctx, q)
-	if err != nil {
-		return e.report(ctx, began, err)
-	}
-
-	took := time.Since(began)
-	e.settings.Observe("ok", took)
-	table.ElapsedMs = took.Milliseconds()
-	deliver(table)
-	return nil
+	q.MaxRows = cmp.Or(q.MaxRows, e.settings.MaxRows)
+	return e.run(ctx, q, &heldResult{deliver: deliver})
 }
 
-func (e *Engine) execute(ctx context.Context, q Query) (*result.Table, error) {
+// output is the way in which a result reaches the caller.
+type output interface {
+	// fetch runs a query that has been checked and bound.
+	fetch(x *execution, columns []result.Column) error
+	// finish is called after a successful fetch, when the session is free but the query still holds its slots.
+	finish(took time.Duration)
+	// isStream reports whether the caller gets the result while the query runs.
+	isStream() bool
+	// hasBegun reports whether the caller has got a part of the result, so that the query cannot be run again.
+	hasBegun() bool
+}
+
+func (e *Engine) run(ctx context.Context, q Query, out output) error {
+	j := newJob(ctx, q, out)
+	defer j.stop(nil)
+	e.jobs.add(j)
+	defer e.jobs.remove(j)
+
 	if err := checkText(q.Text); err != nil {
-		return nil, err
+		return e.report(j, err)
 	}
-	q.MaxRows = cmp.Or(q.MaxRows, e.settings.MaxRows)
-
-	timeout := time.Duration(e.settings.TimeoutMs) * time.Millisecond
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
-		failure(Timeout, "the query was stopped after %s (korvet.sql.timeout): filter it by time, or read fewer columns", timeout))
-	defer cancel()
-
-	s, err := e.pool.acquire(security.CallerFrom(ctx))
-	if err != nil {
-		return nil, err
+	if err := e.runInGrowingSizes(j); err != nil {
+		return e.report(j, err)
 	}
-	defer e.pool.release(s)
-	defer e.pool.supervise(ctx, s)()
-
-	return newExecution(&e.settings, s, q).run(ctx)
+	return nil
 }
 
 // report records a failed query, and returns its error as an *Error. It does not log the query, which may hold
 // personal data.
-func (e *Engine) report(ctx context.Context, began time.Time, err error) error {
-	known, ok := errors.AsType[*Error](err)
+func (e *Engine) report(j *job, err error) error {
+	known, ok := errors.AsType[*Error](cmp.Or(context.Cause(j.ctx), err))
 	switch {
-	case ctx.Err() != nil:
+	case ok:
+	case j.ctx.Err() != nil:
 		known = failure(Canceled, "the query was canceled")
-	case !ok:
+	default:
 		known = failure(Failed, "%v", err)
-		e.settings.Log.Warn("cannot run a query", "principal", security.CallerFrom(ctx).Principal, "error", err)
+		e.settings.Log.Warn("cannot run a query", "principal", j.caller.Principal, "error", err)
 	}
 
-	e.settings.Observe(string(known.Kind), time.Since(began))
+	e.settings.Observe(string(known.Kind), time.Since(j.began))
 	return known
 }

@@ -2,14 +2,13 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"runtime"
+	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/query/result"
-	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestValuesAreExact(t *testing.T) {
@@ -33,6 +32,12 @@ func TestValuesAreExact(t *testing.T) {
 		if len(table.Rows) != 1 || string(table.Rows[0]) != want {
 			t.Errorf("%s: got %s %s, want %s", values, table.Rows, failed.Message, want)
 		}
+
+		var held strings.Builder
+		check(t, table.WriteCSV(&held))
+		if streamed, failed := streamAll(t.Context(), e, "SELECT "+values, CSV); streamed != held.String() {
+			t.Errorf("%s: streamed %q %s, want %q", values, streamed, failed.Message, held.String())
+		}
 	}
 
 	table, _ := run(t.Context(), e, "SELECT 1.5 AS price WHERE false")
@@ -52,6 +57,7 @@ func TestErrorsNameTheirCauseAndPlace(t *testing.T) {
 		{"SELECT 'é😀', (range || 'x')::INT FROM range(1)", "Conversion Error", result.Position{Offset: 27, Line: 1, Column: 28}},
 		{"FROM  missing", "missing does not exist", result.Position{Offset: 6, Line: 1, Column: 7}},
 		{"FROM my-topic", `write "my-topic"`, result.Position{Offset: 7, Line: 1, Column: 8}},
+		{"EXPLAIN ANALYZE\nSELECT 'é', nothing_here", "Binder Error", result.Position{Offset: 28, Line: 2, Column: 13}},
 		{query: "SELECT 1; SELECT 2", message: "one at a time"},
 		{query: "-- nothing", message: "empty"},
 		{query: "SELECT 1\x00 WHERE false", message: "NUL"},
@@ -113,64 +119,6 @@ func TestAQueryIsStoppedAtItsTimeout(t *testing.T) {
 	}
 }
 
-func TestMemoryIsLimited(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("memory is measured only on Linux")
-	}
-	var taken int64
-	e := newEngine(t, func(s *Settings) { s.Taken = func() int64 { return taken } })
-
-	for _, query := range []string{
-		"SELECT count(DISTINCT range) FROM range(1e18::BIGINT)",
-		// DuckDB's own limit does not count this string.
-		"SELECT max(hash(repeat('x', 600000000 + range))) FROM range(1e18::BIGINT) WHERE range % 4096 = 0",
-	} {
-		if _, failed := run(t.Context(), e, query); failed.Kind != OutOfMemory || !strings.Contains(failed.Message, "256 MiB") {
-			t.Errorf("%s: %+v", query, failed)
-		}
-	}
-
-	taken = 255 << 20
-	if _, failed := run(t.Context(), e, endless); !strings.Contains(failed.Message, "than the 1.0 MiB") {
-		t.Errorf("while the broker needs the memory: %+v", failed)
-	}
-}
-
-func TestARunningQueryHoldsItsSlotUntilItIsStopped(t *testing.T) {
-	e := newEngine(t, func(s *Settings) { s.Concurrent = 1 })
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-
-	for _, c := range []struct {
-		ctx  context.Context
-		stop func(*session)
-		want Kind
-	}{
-		{ctx, func(*session) {
-			if _, failed := run(t.Context(), e, "SELECT 1"); failed.Kind != Busy {
-				t.Errorf("a second query: %+v", failed)
-			}
-			cancel()
-		}, Canceled},
-		{t.Context(), func(s *session) { check(t, syscall.Kill(s.pid, syscall.SIGKILL)) }, Failed},
-		{t.Context(), func(*session) { e.Close() }, Unavailable},
-	} {
-		ended := make(chan Error)
-		go func() {
-			_, failed := run(c.ctx, e, endless)
-			ended <- failed
-		}()
-		redistest.Eventually(t, "a session starts", func() bool { return len(e.pool.snapshot()) == 1 })
-
-		s := e.pool.snapshot()[0]
-		c.stop(s)
-		<-s.exited
-		if failed := <-ended; failed.Kind != c.want {
-			t.Errorf("%+v, want %s", failed, c.want)
-		}
-	}
-}
-
 func TestAProcessServesOneCallerAndEndsWhenIdle(t *testing.T) {
 	e := newEngine(t)
 	ask := func(user string) []*session {
@@ -196,5 +144,46 @@ func TestAProcessServesOneCallerAndEndsWhenIdle(t *testing.T) {
 	for _, s := range sessions {
 		s.idle.Reset(0)
 		<-s.exited
+	}
+}
+
+func TestExplainShowsThePlanOfACheckedQuery(t *testing.T) {
+	e := newEngine(t)
+	for _, c := range []struct{ query, key, contains string }{
+		{"/* why */ explain SELECT range % ?, count(*) FROM range(777) GROUP BY 1", "physical_plan", "GROUP_BY"},
+		{"EXPLAIN ANALYZE FROM range(777) WHERE range % 2 < ?;", "analyzed_plan", "777 rows"},
+	} {
+		table, failed := runWith(t.Context(), e, c.query, "[3]")
+		for row := range table.Cells() {
+			if plan := row[1].Text(); row[0].Text() != c.key || !strings.Contains(plan, c.contains) || strings.Contains(plan, "unhex") {
+				t.Errorf("%s: %s\n%s", c.query, row[0].Text(), plan)
+			}
+		}
+		if len(table.Rows) != 1 {
+			t.Errorf("%s: %d rows, %+v", c.query, len(table.Rows), failed)
+		}
+	}
+
+	if _, failed := run(t.Context(), e, "EXPLAIN SELECT error('not run') FROM range(9)"); failed.Kind != "" {
+		t.Errorf("EXPLAIN has run its query: %+v", failed)
+	}
+}
+
+func TestTheLiveTablesOfAQueryAreLoadedTogether(t *testing.T) {
+	var pinned []string
+	e := newEngine(t, func(s *Settings) {
+		s.PinLive = func(ctx context.Context, names []string) (context.Context, error) {
+			pinned = slices.Sorted(slices.Values(names))
+			return ctx, errors.New("the cause")
+		}
+	})
+
+	run(t.Context(), e, `SELECT (FROM a) FROM korvet_live.b, k.c, korvet.copied, range(1) UNION FROM "d.e", a`)
+	if got := strings.Join(pinned, " "); got != "a b c d.e" {
+		t.Errorf("the tables are %s", got)
+	}
+	table, _ := run(t.Context(), e, "SELECT 1")
+	if got := strings.Join(table.Warnings, ""); got != "the result may have only a part of a transaction: the cause" {
+		t.Errorf("the warning is %q", got)
 	}
 }

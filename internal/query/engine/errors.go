@@ -3,10 +3,10 @@ package engine
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
 
@@ -25,7 +25,8 @@ const (
 	Busy        Kind = "busy"        // try again
 	Unavailable Kind = "unavailable" // try again: a table cannot be read now
 	Canceled    Kind = "canceled"
-	Failed      Kind = "failed" // DuckDB did not start, or has crashed
+	Stopped     Kind = "stopped" // somebody has stopped the query on purpose
+	Failed      Kind = "failed"  // DuckDB did not start, or has crashed
 )
 
 // Error is the failure of a query.
@@ -46,6 +47,23 @@ func errOutOfMemory(limit int64) *Error {
 	return failure(OutOfMemory, "the query needs more memory than the %s that running queries share (korvet.sql.memory-bytes): "+
 		"add a LIMIT, read fewer columns, or sort, join and group fewer rows", humanize.IBytes(uint64(max(limit, 0))))
 }
+
+func errSpillLimit(limit int64) *Error {
+	return failure(OutOfMemory, "the query needs more than its memory and %s on the broker's disk "+
+		"(korvet.sql.memory-bytes, korvet.sql.spill-bytes, or the free space): "+
+		"add a LIMIT, read fewer columns, or sort, join and group fewer rows", humanize.IBytes(uint64(limit)))
+}
+
+func isKind(err error, kind Kind) bool {
+	failed, ok := errors.AsType[*Error](err)
+	return ok && failed.Kind == kind
+}
+
+// The types of exceptions that get their own handling.
+const (
+	parserError      = "Parser"
+	outOfMemoryError = "Out of Memory"
+)
 
 // exception is an error as DuckDB prints it.
 type exception struct {
@@ -73,23 +91,23 @@ func (e *exception) missingTable() (name string) {
 	return name
 }
 
+func (e *exception) exceedsSpillLimit() bool {
+	return e.Type == outOfMemoryError && strings.Contains(e.Message, "max_temp_directory_size")
+}
+
 // Error shortens the message, which can quote a value of any size.
 func (e *exception) Error() string { return fmt.Sprintf("%s Error: %.2000s", e.Type, e.Message) }
 
-// positionIn returns the place of the error in its query, or nil.
-func (e *exception) positionIn(query string) *result.Position {
+// offsetIn returns the place of the error in bytes of the SQL that DuckDB was given, if it has one.
+func (e *exception) offsetIn(sql string) (offset int, ok bool) {
 	offset, err := strconv.Atoi(e.Position)
-	if err != nil || offset < 0 || offset > len(query) {
-		return nil
+	if err != nil || offset < 0 || offset > len(sql) {
+		return 0, false
 	}
 
-	before := query[:offset]
 	if e.Type == parserError {
-		runes := []rune(query)
-		before = string(runes[:min(offset, len(runes))])
+		runes := []rune(sql)
+		return len(string(runes[:min(offset, len(runes))])), true
 	}
-	line := before[strings.LastIndexByte(before, '\n')+1:]
-	return &result.Position{
-		Offset: utf8.RuneCountInString(before), Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(line) + 1,
-	}
+	return offset, true
 }

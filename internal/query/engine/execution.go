@@ -2,139 +2,135 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/dustin/go-humanize"
-
+	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/query/hints"
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
-var listsColumns = regexp.MustCompile(`(?i)\b(SHOW\s+ALL|information_schema\.columns|duckdb_columns)\b`)
-
 // execution takes one query through a session: it is parsed and checked, bound for its types, and then run.
 type execution struct {
-	Query
-	settings *Settings
-	session  *session
-	script   sqltext.Script
-	source   string // the query as a table function, which accepts nothing but one SELECT
+	settings  *Settings
+	job       *job
+	session   *session
+	statement *statement
+	visit     *visit
+	unpinned  error // why the live tables may show different moments
+	isBound   bool  // DuckDB has loaded the tables
 }
 
-func newExecution(settings *Settings, s *session, q Query) *execution {
-	return &execution{
-		Query: q, settings: settings, session: s, script: sqltext.Read(q.Text), source: "query(" + asData(q.Text) + ")",
-	}
+func newExecution(settings *Settings, j *job, s *session) *execution {
+	return &execution{settings: settings, job: j, session: s}
 }
 
-func (x *execution) run(ctx context.Context) (*result.Table, error) {
-	v := &visit{ctx: ctx, refusals: map[string]*Error{}}
-	v.tables.Namespace = x.settings.Namespace
-	v.tables.Script = func() (sqltext.Script, bool) { return x.script, true }
-	x.session.relay.current.Store(v)
-	defer x.session.relay.current.Store(nil)
-
-	table, err := x.inTransaction()
-	warnings, refusal := v.findings()
+func (x *execution) run(ctx context.Context) (err error) {
+	x.statement, err = newStatement(x.job.Query)
 	if err != nil {
-		return nil, x.explain(err, refusal, warnings)
+		return err
 	}
 
-	if listsColumns.MatchString(x.Text) {
-		warnings = append(warnings, "DuckDB lists a column __ for each table that the query has not read: use DESCRIBE instead")
+	x.visit = &visit{refusals: map[string]*Error{}}
+	x.visit.tables.Namespace = x.settings.Namespace
+	x.visit.tables.Script = func() (sqltext.Script, bool) { return x.statement.script, true }
+	if err := x.checkAndRun(ctx); err != nil {
+		return x.wordError(err)
 	}
-	table.Warnings = append(warnings, table.Warnings...)
-	return table, nil
+	return nil
 }
 
-func (x *execution) inTransaction() (*result.Table, error) {
+func (x *execution) checkAndRun(ctx context.Context) error {
+	outline, err := checkQuery(x.session.shell, x.statement.sql)
+	if err != nil {
+		return err
+	}
+
+	if set, reset := x.statement.setVariables(); set != "" {
+		defer func() { _ = x.session.do("forget the parameters", reset) }() // If that fails, the session ends.
+		if _, err := x.session.exchange(set, maxAnswerBytes); err != nil {
+			return err
+		}
+	}
+
+	x.visit.ctx, x.unpinned = x.settings.PinLive(ctx, outline.liveTables(x.settings.Namespace))
+	x.session.relay.current.Store(x.visit)
+	defer x.session.relay.current.Store(nil)
+	return x.inTransaction(outline)
+}
+
+func (x *execution) inTransaction(outline *outline) error {
 	if err := x.session.attach(x.settings.Namespace); err != nil {
-		return nil, err
+		return err
 	}
 	defer x.session.detach(x.settings.Namespace)
 
-	if err := checkQuery(x.session.shell, x.Text); err != nil {
-		return nil, err
+	if outline.listsColumns() {
+		if err := x.loadAllTables(); err != nil {
+			return err
+		}
 	}
 	columns, err := x.describe()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return x.fetch(columns)
+	x.isBound = true
+	return x.job.output.fetch(x, columns)
 }
 
 func (x *execution) describe() ([]result.Column, error) {
 	columns, err := ask[result.Column](x.session.shell,
-		"SELECT json_array({name: column_name, type: column_type}) FROM (DESCRIBE FROM "+x.source+");")
+		"SELECT json_array({name: column_name, type: column_type}) FROM (DESCRIBE FROM "+x.statement.source()+");")
 	thrown, ok := errors.AsType[*exception](err)
 	if !ok {
 		return columns, err
 	}
 
 	// The error points at the call of query(). Planning the text alone gives the place within it.
-	positions, _ := ask[string](x.session.shell, "SELECT json_array(json_serialize_plan("+asData(x.Text)+")->>'position');")
+	positions, _ := ask[string](x.session.shell,
+		"SELECT json_array(json_serialize_plan("+asData(x.statement.sql)+")->>'position');")
 	thrown.Position = strings.Join(positions, "")
 	return nil, thrown
 }
 
-func (x *execution) fetch(columns []result.Column) (*result.Table, error) {
-	values := make([]string, len(columns))
-	for i, column := range columns {
-		values[i] = parseType(column.Type).toJSON(fmt.Sprintf("#%d", i+1))
+// warnings returns those about the tables that have been loaded so far.
+func (x *execution) warnings() []string {
+	warnings, _ := x.visit.findings()
+	if x.unpinned != nil {
+		warnings = append(warnings, "the result may have only a part of a transaction: "+redact.Text(x.unpinned.Error()))
 	}
-
-	// One more row than the limit shows whether the result is complete.
-	query := fmt.Sprintf("SELECT json_array(%s) FROM (FROM %s LIMIT %d)", strings.Join(values, ", "), x.source, x.MaxRows+1)
-	rows, err := x.session.exchange(printStatement(query), x.settings.MaxBytes)
-	if err != nil && !errors.Is(err, errTooLarge) {
-		return nil, err
-	}
-
-	table := &result.Table{Columns: columns, Rows: append([]json.RawMessage{}, rows[:min(len(rows), x.MaxRows)]...)}
-	table.Truncated = err != nil || len(rows) > x.MaxRows
-	if table.Truncated {
-		table.Warnings = []string{x.cutOffWarning(len(table.Rows))}
-	}
-	return table, nil
+	return warnings
 }
 
-func (x *execution) cutOffWarning(rows int) string {
-	warning := "the result is cut off after row " + humanize.Comma(int64(rows))
-	switch {
-	case rows < x.MaxRows:
-		return fmt.Sprintf("%s, at %s (korvet.sql.max-bytes)", warning, humanize.IBytes(uint64(x.settings.MaxBytes)))
-	case rows == x.settings.MaxRows:
-		return warning + " (korvet.sql.max-rows)"
-	}
-	return warning
-}
-
-// explain words a failure for the query's author. refusal is the relay's, of which DuckDB reports only the status.
-// The warnings about the query's tables follow DuckDB's message, since they often have its cure.
-func (x *execution) explain(err error, refusal *Error, warnings []string) error {
+// wordError words a failure for the query's author. The warnings about the query's tables follow DuckDB's message,
+// since they often have its cure.
+func (x *execution) wordError(err error) error {
+	warnings, refusal := x.visit.findings() // DuckDB reports only the status of a request that the relay has refused.
 	thrown, isException := errors.AsType[*exception](err)
 	own, isOwn := errors.AsType[*Error](err)
+	spillBytes := x.session.grant.spillBytes
 	switch {
 	case isOwn && own.Kind != Timeout: // A timeout may come from waiting for a refused request.
 		return own
+	case isException && thrown.exceedsSpillLimit() && spillBytes > 0:
+		return errSpillLimit(spillBytes)
+	case isException && thrown.Type == outOfMemoryError:
+		return errOutOfMemory(x.settings.MemoryBytes)
 	case refusal != nil:
 		return refusal
+	case isOwn && x.unpinned != nil && !x.isBound: // The time has gone into waiting for the tables.
+		return failure(Unavailable, "%v", x.unpinned)
 	case !isException:
 		return err
-	case thrown.Type == "Out of Memory":
-		return errOutOfMemory(x.settings.MemoryBytes)
 	case thrown.Type == "HTTP", thrown.Type == "IO":
 		return failure(Unavailable, "%v", thrown)
 	}
 
-	lines := slices.Concat([]string{thrown.Error()}, hints.Quotes(x.script, thrown.Error(), x.settings.Namespace), warnings)
+	quoting := hints.Quotes(x.statement.script, thrown.Error(), x.settings.Namespace)
 	return &Error{
-		Kind: Invalid, Message: strings.Join(lines, "\n"), Position: thrown.positionIn(x.Text), MissingTable: thrown.missingTable(),
+		Kind: Invalid, Message: strings.Join(slices.Concat([]string{thrown.Error()}, quoting, warnings), "\n"),
+		Position: x.statement.positionOf(thrown), MissingTable: thrown.missingTable(),
 	}
 }

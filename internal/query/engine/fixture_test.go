@@ -7,12 +7,14 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/util/testhome"
 	"github.com/korvet-io/korvet/test/harness"
@@ -52,9 +54,15 @@ func emptyCatalog(w http.ResponseWriter, r *http.Request) {
 
 func newEngine(t *testing.T, changes ...func(*Settings)) *Engine {
 	s := Settings{
-		Limits:    Limits{TimeoutMs: 600_000, MaxRows: 1000, MaxBytes: 64 << 10, MemoryBytes: 256 << 20, Concurrent: 2},
-		DuckDBDir: harness.InstalledDuckDB(t), Namespace: "korvet",
-		Catalog: http.HandlerFunc(emptyCatalog), Files: http.NotFoundHandler(),
+		Limits: Limits{
+			TimeoutMs: 600_000, StreamTimeoutMs: 600_000, MaxRows: 1000, MaxBytes: 64 << 10,
+			MemoryBytes: 256 << 20, SpillBytes: 1 << 30, Concurrent: 2,
+		},
+		DuckDBDir: harness.InstalledDuckDB(t), SpillDir: t.TempDir(), Namespace: "korvet",
+		PinLive:   func(ctx context.Context, _ []string) (context.Context, error) { return ctx, nil },
+		SpareDisk: func() int64 { return 1 << 40 },
+		Throttle:  func(security.Caller, time.Duration, int) time.Duration { return 0 },
+		Catalog:   http.HandlerFunc(emptyCatalog), Files: http.NotFoundHandler(),
 		Taken: func() int64 { return 0 }, Observe: func(string, time.Duration) {}, Log: slog.New(slog.DiscardHandler),
 	}
 	for _, change := range changes {
@@ -71,12 +79,48 @@ func as(t *testing.T, user string) context.Context {
 }
 
 // run returns a query's result and its error, of which one is empty.
-func run(ctx context.Context, e *Engine, query string) (table result.Table, _ Error) {
-	err := e.Run(ctx, Query{Text: query}, func(t *result.Table) { table = *t })
+func run(ctx context.Context, e *Engine, query string) (result.Table, Error) {
+	return runWith(ctx, e, query, "")
+}
+
+func runWith(ctx context.Context, e *Engine, query, parameters string) (table result.Table, _ Error) {
+	err := e.Run(ctx, Query{Text: query, Parameters: []byte(parameters)}, func(t *result.Table) { table = *t })
+	return table, errorOf(err)
+}
+
+func errorOf(err error) Error {
 	if failed, ok := errors.AsType[*Error](err); ok {
-		return table, *failed
+		return *failed
 	}
-	return table, Error{}
+	return Error{}
+}
+
+// start runs a query in the background, and returns where its error will be.
+func start(ctx context.Context, e *Engine, query string) <-chan Error {
+	ended := make(chan Error, 1)
+	go func() {
+		_, failed := run(ctx, e, query)
+		ended <- failed
+	}()
+	return ended
+}
+
+// awaitQuery waits until some query fits a condition, and returns it.
+func awaitQuery(t *testing.T, e *Engine, what string, fits func(result.Running) bool) (found result.Running) {
+	t.Helper()
+	redistest.Eventually(t, what, func() bool {
+		all := e.Running()
+		i := slices.IndexFunc(all, fits)
+		if i >= 0 {
+			found = all[i]
+		}
+		return i >= 0
+	})
+	return found
+}
+
+func inState(state string) func(result.Running) bool {
+	return func(q result.Running) bool { return q.State == state }
 }
 
 func (p *pool) snapshot() []*session {

@@ -71,9 +71,9 @@ func TestEachGuardAloneKeepsAQueryInside(t *testing.T) {
 	check(t, err)
 	defer relay.close()
 
-	start := func(t *testing.T, guard string) (s *shell) {
+	startWith := func(t *testing.T, guard string) (s *shell) {
 		if guard == "kernel" {
-			s, err = startConfined(duckdb, relay.address.Port())
+			s, err = startConfined(duckdb, relay.address.Port(), "")
 		} else {
 			cmd := exec.Command(duckdb.Program, shellArguments()...)
 			cmd.Env = []string{}
@@ -82,7 +82,7 @@ func TestEachGuardAloneKeepsAQueryInside(t *testing.T) {
 		check(t, err)
 		t.Cleanup(func() { s.stop(nil) })
 
-		check(t, s.do("load", loadStatements(duckdb, 256<<20)+"SET http_retries = 0;"))
+		check(t, s.do("load", loadStatements(duckdb, "")+"SET http_retries = 0;"))
 		if guard == "lock" {
 			check(t, s.do("lock", lockStatements(relay.address.String())))
 		}
@@ -95,17 +95,19 @@ func TestEachGuardAloneKeepsAQueryInside(t *testing.T) {
 				t.Skip(err)
 			}
 			o := newOutside(t)
-			s := start(t, guard)
+			s := startWith(t, guard)
 
 			for _, query := range o.attempts() {
 				if !s.isRunning() {
-					s = start(t, guard)
+					s = startWith(t, guard)
 				}
 				statement := query
-				switch {
-				case guard == "check" && checkQuery(s, query) != nil:
-					statement = ""
-				case guard == "lock":
+				switch guard {
+				case "check":
+					if _, err := checkQuery(s, query); err != nil {
+						statement = ""
+					}
+				case "lock":
 					statement = "FROM query(" + asData(query) + ")"
 				}
 
@@ -122,10 +124,14 @@ func TestEachGuardAloneKeepsAQueryInside(t *testing.T) {
 func TestTheEngineUsesAllGuards(t *testing.T) {
 	e := newEngine(t)
 	o := newOutside(t)
-	for _, query := range o.attempts() {
-		_, failed := run(t.Context(), e, query)
-		if o.wasReached(failed.Message) || failed.Kind != Invalid || strings.HasPrefix(failed.Message, "Permission") {
-			t.Errorf("%s: want the check's refusal, got %+v", query, failed)
+	for _, query := range append(o.attempts(), "SET memory_limit = '1TB'") {
+		_, plain := run(t.Context(), e, query)
+		_, explained := run(t.Context(), e, "EXPLAIN ANALYZE "+query)
+		_, streamed := streamAll(t.Context(), e, query, Parquet)
+		for _, failed := range []Error{plain, explained, streamed} {
+			if o.wasReached(failed.Message) || failed.Kind != Invalid || strings.HasPrefix(failed.Message, "Permission") {
+				t.Errorf("%s: want the check's refusal, got %+v", query, failed)
+			}
 		}
 	}
 
@@ -136,7 +142,7 @@ func TestTheEngineUsesAllGuards(t *testing.T) {
 	}
 
 	if confine.Check() == nil {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", e.pool.snapshot()[0].pid))
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", e.pool.snapshot()[0].process.Pid))
 		if !strings.Contains(string(status), "NoNewPrivs:\t1\nSeccomp:\t2") {
 			t.Errorf("the process is not confined: %s %v", status, err)
 		}

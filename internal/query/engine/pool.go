@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -14,15 +13,15 @@ import (
 const (
 	// maxIdle is how long a session waits for its caller's next query.
 	maxIdle = 75 * time.Second
-	// maxAge bounds how long a session is reused, and so how long erased rows can linger in its freed memory.
+	// maxAge bounds how long a session is kept, and so how long erased rows can linger in its cache and freed memory.
 	maxAge = 5 * time.Minute
-	// memoryInterval is how often the memory of running queries is measured.
-	memoryInterval = 20 * time.Millisecond
 )
 
 var (
-	errRetired = errors.New("the session has ended")
-	errClosed  = failure(Unavailable, "the broker is stopping")
+	errRetired  = errors.New("the session has ended")
+	errClosed   = failure(Unavailable, "the broker is stopping")
+	errSqueezed = failure(Busy, "the query needs nearly all of korvet.sql.memory-bytes, "+
+		"and other users' queries took a part: try again later")
 )
 
 // pool has at most Settings.Concurrent sessions, and keeps them within Settings.MemoryBytes. Starting DuckDB costs far
@@ -31,26 +30,49 @@ type pool struct {
 	settings *Settings
 
 	mu       sync.Mutex
-	sessions []*session // the oldest first
+	sessions []*session // the most recently used last
 	closed   bool
+
+	cleanups sync.WaitGroup // one for each session whose process or folder still exists
 }
 
-// acquire returns a session for one query, which must hold one of the engine's slots.
-func (p *pool) acquire(caller security.Caller) (*session, error) {
+// acquire returns a session for one query, which must hold the slots of its grant.
+func (p *pool) acquire(caller security.Caller, g grant) (*session, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
 		return nil, errClosed
 	}
 
-	for _, s := range p.sessions {
-		if s.idle != nil && s.caller == caller && s.isRunning() {
-			s.idle.Stop()
-			s.idle = nil
-			return s, nil
+	s := p.takeIdle(caller)
+	if s == nil {
+		var err error
+		if s, err = p.start(caller); err != nil {
+			return nil, err
 		}
 	}
 
+	if g.size >= large && s.folder != nil {
+		g.spillBytes = max(min(p.settings.SpillBytes, p.settings.SpareDisk()), 0)
+	}
+	s.grant = g
+	return s, nil
+}
+
+// takeIdle returns the caller's session with the freshest cache, or nil. It needs the lock.
+func (p *pool) takeIdle(caller security.Caller) *session {
+	for _, s := range slices.Backward(p.sessions) {
+		if s.idle != nil && s.caller == caller && s.isRunning() {
+			s.idle.Stop()
+			s.idle = nil
+			return s
+		}
+	}
+	return nil
+}
+
+// start needs the lock.
+func (p *pool) start(caller security.Caller) (*session, error) {
 	if len(p.sessions) >= p.settings.Concurrent {
 		p.retireOneIdle()
 	}
@@ -58,23 +80,31 @@ func (p *pool) acquire(caller security.Caller) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p.sessions = append(p.sessions, s)
+	p.cleanups.Go(func() {
+		if err := s.cleanUp(); err != nil {
+			p.settings.Log.Warn("cannot delete a query's temporary files", "error", err)
+		}
+	})
 	return s, nil
 }
 
 // release ends a query's use of its session.
 func (p *pool) release(s *session) {
+	isReusable := s.shrink(p.settings.grant(small, 1))
+	lifeLeft := maxAge - time.Since(s.started)
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-
-	// DuckDB keeps much of the memory that a large query has used.
-	isSmall := confine.Memory(s.pid) < p.settings.MemoryBytes/int64(2*p.settings.Concurrent)
-	if !s.isRunning() || !isSmall || time.Since(s.started) > maxAge {
+	if !isReusable || lifeLeft <= 0 {
 		p.retire(s)
 		return
 	}
 
-	s.idle = time.AfterFunc(maxIdle, func() {
+	p.remove(s)
+	p.sessions = append(p.sessions, s)
+	s.idle = time.AfterFunc(min(maxIdle, lifeLeft), func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if s.idle != nil {
@@ -86,6 +116,10 @@ func (p *pool) release(s *session) {
 // retire needs the lock.
 func (p *pool) retire(s *session) {
 	s.stop(errRetired)
+	p.remove(s)
+}
+
+func (p *pool) remove(s *session) {
 	p.sessions = slices.DeleteFunc(p.sessions, func(other *session) bool { return other == s })
 }
 
@@ -98,65 +132,46 @@ func (p *pool) retireOneIdle() bool {
 	return i >= 0
 }
 
-// supervise stops a session when ctx ends, and enforces the memory limit, until the returned function is called.
-func (p *pool) supervise(ctx context.Context, s *session) (finish func()) {
-	finished := make(chan struct{})
-	var supervisor sync.WaitGroup
-	supervisor.Go(func() {
-		for tick := time.Tick(memoryInterval); ; {
-			select {
-			case <-tick:
-				p.limitMemory()
-			case <-ctx.Done():
-				s.stop(context.Cause(ctx))
-				return
-			case <-finished:
-				return
-			}
-		}
-	})
-
-	return func() {
-		close(finished)
-		supervisor.Wait()
-	}
-}
-
-// limitMemory stops a session if all together use too much: an idle one, or else the largest. DuckDB's own limit
-// counts neither long strings and lists nor the other processes.
+// limitMemory stops a session if all together use too much: an idle one, or else the one that is furthest above its
+// grant. DuckDB's own limit counts neither long strings and lists nor the other processes.
 func (p *pool) limitMemory() {
-	limit := p.settings.MemoryBytes - p.settings.Taken()
+	limit := p.settings.availableMemory()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	var largest *session
-	var total, most int64
+	var worst *session
+	var total, worstUsed int64
 	for _, s := range p.sessions {
 		if !s.isRunning() {
 			continue
 		}
-		used := confine.Memory(s.pid)
+		used := confine.Memory(s.process.Pid)
 		total += used
-		if used > most {
-			largest, most = s, used
+		if worst == nil || used-s.grant.memoryBytes > worstUsed-worst.grant.memoryBytes {
+			worst, worstUsed = s, used
 		}
 	}
-	if largest == nil || total <= limit {
+	if worst == nil || total <= limit {
 		return
 	}
 
 	freed := p.retireOneIdle()
-	if !freed {
-		largest.stop(errOutOfMemory(limit))
+	switch {
+	case freed:
+	case worst.grant.size == whole && worstUsed <= limit:
+		worst.stop(errSqueezed)
+	default:
+		worst.stop(errOutOfMemory(limit))
 	}
 }
 
 func (p *pool) close() {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.closed = true
 	for _, s := range p.sessions {
 		s.stop(errClosed)
-		<-s.exited
 	}
+	p.mu.Unlock()
+
+	p.cleanups.Wait()
 }

@@ -116,10 +116,20 @@ func (v *visit) noteCatalog(urlPath string, response *heldResponse) {
 	v.noteOutcome(urlPath, kind, refusal.Error.Message)
 
 	if folder, table := path.Split(urlPath); response.status == http.StatusOK && path.Base(folder) == "tables" {
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		v.warnings = append(v.warnings, v.tables.Warnings(table, response.Bytes())...)
+		v.warn(v.tables.Warnings(table, response.Bytes())...)
 	}
+}
+
+func (v *visit) warn(warnings ...string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.warnings = append(v.warnings, warnings...)
+}
+
+func (v *visit) forgetRefusals() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	clear(v.refusals)
 }
 
 // noteOutcome takes the cause of a failed request, or "" for a success.

@@ -3,52 +3,65 @@ package engine
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/query/install"
+	"github.com/korvet-io/korvet/internal/query/spill"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 	"github.com/korvet-io/korvet/internal/security"
 )
 
-// bytesPerThread is the memory that DuckDB's manual asks for with each thread.
-const bytesPerThread = 125_000_000
-
-// session is a shell with its relay. It runs the queries of one caller, one after another.
+// session is a shell with its relay and its spill folder. It runs the queries of one caller, one after another.
 type session struct {
 	*shell
 	relay   *relay
+	folder  *spill.Folder // nil if it could not be created
 	caller  security.Caller
 	started time.Time
 	setup   string // the statements that must precede the first query; empty once they have run
+	applied grant  // what DuckDB has been told
 
-	idle *time.Timer // nil while a query runs; guarded by the pool's lock
+	// These are written under the pool's lock.
+	grant grant       // of the current or last query
+	idle  *time.Timer // nil while a query runs
 }
 
+// startSession returns a session, for which cleanUp must be called.
 func startSession(settings *Settings, caller security.Caller) (*session, error) {
 	duckdb, err := install.Find(settings.DuckDBDir)
 	if err != nil {
 		return nil, err
 	}
-	relay, err := startRelay(settings.Catalog, settings.Files)
+	s := &session{caller: caller, started: time.Now()}
+	s.relay, err = startRelay(settings.Catalog, settings.Files)
 	if err != nil {
 		return nil, err
 	}
-	shell, err := startConfined(duckdb, relay.address.Port())
+
+	spillPath := ""
+	s.folder, err = spill.New(settings.SpillDir)
 	if err != nil {
-		relay.close()
+		settings.Log.Warn("large queries cannot spill to disk: set korvet.sql.spill-dir to a writable folder", "error", err)
+	} else {
+		spillPath = s.folder.Path
+	}
+
+	s.shell, err = startConfined(duckdb, s.relay.address.Port(), spillPath)
+	if err != nil {
+		s.relay.close()
+		_ = s.removeFolder() // It is empty.
 		return nil, fmt.Errorf("start DuckDB: %w", err)
 	}
 
-	context.AfterFunc(shell.life, relay.close)
-	setup := loadStatements(duckdb, settings.MemoryBytes) + lockStatements(relay.address.String())
-	return &session{shell: shell, relay: relay, caller: caller, started: time.Now(), setup: setup}, nil
+	context.AfterFunc(s.life, s.relay.close)
+	s.setup = loadStatements(duckdb, spillPath) + lockStatements(s.relay.address.String())
+	return s, nil
 }
 
-func startConfined(duckdb install.Installation, port uint16) (*shell, error) {
-	policy := confine.Policy{Program: duckdb.Program, Folders: []string{duckdb.Extensions}, Port: port}
+func startConfined(duckdb install.Installation, port uint16, spillPath string) (*shell, error) {
+	policy := confine.Policy{Program: duckdb.Program, Folders: []string{duckdb.Extensions}, Scratch: spillPath, Port: port}
 	cmd, err := policy.Command(shellArguments()...)
 	if err != nil {
 		return nil, err
@@ -57,36 +70,74 @@ func startConfined(duckdb install.Installation, port uint16) (*shell, error) {
 	return startShell(cmd)
 }
 
-// loadStatements prepare DuckDB to read Iceberg tables, without a cache and without spilling to disk. Its own limit
-// covers only its buffers, so it gets a part of the memory.
-func loadStatements(duckdb install.Installation, memoryBytes int64) string {
-	threads := min(runtime.GOMAXPROCS(0), max(int(memoryBytes/bytesPerThread), 1))
-	return fmt.Sprintf("SET errors_as_json = true; SET enable_logging = false; SET pin_threads = 'off'; SET threads = %d; "+
-		"SET memory_limit = '%dB'; SET temp_directory = ''; SET enable_external_file_cache = false; SET TimeZone = 'UTC'; "+
-		"SET allow_persistent_secrets = false; SET allow_community_extensions = false; "+
-		"SET autoinstall_known_extensions = false; SET autoload_known_extensions = false; "+
-		"SET extension_directory = %s; LOAD avro; LOAD httpfs; LOAD iceberg; "+
-		`ATTACH ':memory:' AS "no tables"; USE "no tables"; DETACH memory; `, // "memory" may be the cluster's namespace.
-		threads, memoryBytes/5*4, asData(duckdb.Extensions))
+// cleanUp waits for the process to end, and then deletes its files.
+func (s *session) cleanUp() error {
+	<-s.exited
+	return s.removeFolder()
+}
+
+func (s *session) removeFolder() error {
+	if s.folder == nil {
+		return nil
+	}
+	return s.folder.Remove()
+}
+
+// cacheStatements let DuckDB keep what it has read, without asking whether it has changed. A table's files never
+// change, and only the catalog can tell a query their names.
+const cacheStatements = "SET enable_external_file_cache = true; SET validate_external_file_cache = 'NO_VALIDATION'; " +
+	"SET parquet_metadata_cache = true; SET enable_http_metadata_cache = true; "
+
+// loadStatements prepare DuckDB to read Iceberg tables. It encrypts what it spills with a key that only the process
+// has, so files that outlive it are unreadable.
+func loadStatements(duckdb install.Installation, spillPath string) string {
+	return "SET errors_as_json = true; SET enable_logging = false; SET pin_threads = 'off'; SET TimeZone = 'UTC'; " +
+		"SET allow_persistent_secrets = false; SET allow_community_extensions = false; " +
+		"SET autoinstall_known_extensions = false; SET autoload_known_extensions = false; " +
+		"SET extension_directory = " + asData(duckdb.Extensions) + "; LOAD avro; LOAD httpfs; LOAD iceberg; " +
+		"SET temp_directory = " + asData(spillPath) + "; SET temp_file_encryption = true; " + cacheStatements +
+		`ATTACH ':memory:' AS "no tables"; USE "no tables"; DETACH memory; ` // "memory" may be the cluster's namespace.
 }
 
 // lockStatements make DuckDB itself refuse everything but the relay at an address. An allowed path can name another
 // server with ?s3_endpoint=, so the relay is also the proxy for all requests.
 func lockStatements(address string) string {
 	return fmt.Sprintf("SET http_proxy = '%s'; SET allowed_directories = ['s3:/%s', 'http://%[1]s%[3]s/']; "+
-		"SET allowed_paths = ['%s']; SET enable_external_access = false; SET lock_configuration = true;",
-		address, endpoint.Files, endpoint.Catalog, outputPath)
+		"SET allowed_paths = ['%s']; SET allowed_configs = %s; SET enable_external_access = false; SET lock_configuration = true;",
+		address, endpoint.Files, endpoint.Catalog, outputPath, adjustableSettings)
 }
 
-// attach begins a query. Its transaction loads each table once, however often the query is bound.
-func (s *session) attach(namespace string) error {
+// setUp makes the session ready for the query that has acquired it.
+func (s *session) setUp() error {
 	if s.setup != "" {
-		if err := s.do("set up DuckDB", s.setup); err != nil {
+		if err := s.do("set up DuckDB", s.grant.statements()+s.setup); err != nil {
 			return err
 		}
 		s.setup = ""
 	}
+	return s.apply(s.grant)
+}
 
+func (s *session) apply(g grant) error {
+	if g == s.applied {
+		return nil
+	}
+	s.applied = g
+	return s.do("set DuckDB's limits", g.statements())
+}
+
+// shrink makes DuckDB return the memory above a grant. It reports whether the session may wait for another query: it
+// must fit into the grant, and have no rows on the disk.
+func (s *session) shrink(g grant) bool {
+	if !s.isRunning() || s.apply(g) != nil {
+		return false
+	}
+	hasSpilledRows := s.folder != nil && s.folder.Bytes() > 0
+	return !hasSpilledRows && confine.Memory(s.process.Pid) <= max(g.memoryBytes, g.bufferBytes+processBytes)
+}
+
+// attach begins a query. Its transaction loads each table once, however often the query is bound.
+func (s *session) attach(namespace string) error {
 	return s.do("attach catalog", fmt.Sprintf(
 		"ATTACH '' AS %s (TYPE iceberg, ENDPOINT 'http://%s%s', TOKEN '%s', READ_ONLY); USE %[1]s.%[5]s; BEGIN;",
 		sqltext.CatalogAlias(namespace), s.relay.address, endpoint.ServedCatalog, s.relay.token,

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -22,9 +23,9 @@ var errTooLarge = errors.New("DuckDB's output is too large")
 
 // shell is a running DuckDB shell. One goroutine at a time may exchange statements with it, and any may stop it.
 type shell struct {
-	pid    int
-	input  io.Writer
-	output *bufio.Reader // both standard output and standard error
+	process *os.Process
+	input   io.Writer
+	output  *bufio.Reader // both standard output and standard error
 
 	life   context.Context
 	stop   context.CancelCauseFunc // kills the process; an exchange then fails with the cause
@@ -42,7 +43,12 @@ const outputPath = "/dev/stdout"
 // printStatement returns a statement that prints the one column of a large result as it is computed. A plain SELECT
 // will not do: once the shell has begun to print, it can take an error for the end of the rows.
 func printStatement(query string) string {
-	return "COPY (" + query + ") TO '" + outputPath + "' (FORMAT csv, HEADER false, QUOTE '', ESCAPE '', USE_TMP_FILE false);"
+	return copyStatement(query, "FORMAT csv, HEADER false, QUOTE '', ESCAPE ''")
+}
+
+// copyStatement returns a statement that prints a result as a file, with the options of COPY.
+func copyStatement(query, options string) string {
+	return "COPY (" + query + ") TO '" + outputPath + "' (" + options + ", USE_TMP_FILE false);"
 }
 
 func shellArguments() []string { return []string{"-no-init", "-batch", "-list", "-noheader"} }
@@ -64,7 +70,7 @@ func startShell(cmd *exec.Cmd) (*shell, error) {
 		return nil, err
 	}
 
-	s.pid = cmd.Process.Pid
+	s.process = cmd.Process
 	s.life, s.stop = context.WithCancelCause(context.Background())
 	context.AfterFunc(s.life, func() {
 		_ = cmd.Process.Kill() // It may have ended.
@@ -126,6 +132,49 @@ func (s *shell) exchange(statements string, maxBytes int64) (rows []json.RawMess
 			return nil, s.fail(fmt.Errorf("DuckDB has failed: %.500s", line))
 		}
 	}
+}
+
+// heldBytes is how much of a statement's raw output is kept back until the statement is known to have succeeded.
+const heldBytes = 64 << 10
+
+// copyOutput runs one statement, and passes its output to w as it is. Errors arrive in the same pipe, after the output.
+// So w gets the last heldBytes only if the statement has succeeded, and it never gets the end of a failed result. After
+// an *exception the shell can be used again, and after any other error it has been stopped.
+func (s *shell) copyOutput(statement string, w io.Writer) error {
+	// The shell skips the rest of a line after an error. No output can imitate these marks, because they are random.
+	succeeded, ended := rand.Text(), rand.Text()
+	_, _ = fmt.Fprintf(s.input, "%s SELECT '%s';\n.print %s\n", statement, succeeded, ended)
+
+	held := make([]byte, 0, 4*heldBytes)
+	for !bytes.HasSuffix(held, []byte(ended+"\n")) {
+		if len(held) > 2*heldBytes {
+			passed := len(held) - heldBytes
+			if _, err := w.Write(held[:passed]); err != nil {
+				return s.fail(err)
+			}
+			held = append(held[:0], held[passed:]...)
+		}
+
+		n, err := s.output.Read(held[len(held):cap(held)])
+		if err != nil {
+			return s.fail(err)
+		}
+		held = held[:len(held)+n]
+	}
+
+	held = bytes.TrimSuffix(held, []byte(ended+"\n"))
+	if last, ok := bytes.CutSuffix(held, []byte(succeeded+"\n")); ok {
+		if _, err := w.Write(last); err != nil {
+			return s.fail(err)
+		}
+		return nil
+	}
+
+	var thrown exception
+	if thrown.readFrom(held) {
+		return &thrown
+	}
+	return s.fail(failure(Invalid, "the query has failed with a very long error"))
 }
 
 // readLine returns a line without its end. With an error it returns the part that it has read.

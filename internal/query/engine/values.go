@@ -21,6 +21,15 @@ func (t sqlType) toJSON(value string) string {
 	return strings.ReplaceAll(scalarToJSON(t.name), "@", value)
 }
 
+// toText returns an expression for a value's cell in CSV, which is its JSON without the quotes of a string.
+func (t sqlType) toText(value string) string {
+	switch t.name {
+	case "LIST", "MAP", "STRUCT", "FLOAT", "DOUBLE", "BLOB":
+		return "json_array(" + t.toJSON(value) + ")->>0"
+	}
+	return t.toJSON(value)
+}
+
 // scalarToJSON returns an expression in which @ stands for the value.
 func scalarToJSON(typeName string) string {
 	switch typeName {

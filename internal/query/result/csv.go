@@ -11,12 +11,9 @@ import (
 // WriteCSV writes a header and the rows, for programs. A null is an empty cell, and an empty string has quotes.
 func (t *Table) WriteCSV(w io.Writer) error {
 	out := bufio.NewWriter(w) // Flush returns the first error.
-	line := make([]string, len(t.Columns))
-	for i, column := range t.Columns {
-		line[i] = quoteCSV(column.Name)
-	}
-	_, _ = out.WriteString(strings.Join(line, ",") + "\n")
+	_, _ = out.WriteString(CSVHeader(t.Columns))
 
+	line := make([]string, len(t.Columns))
 	for row := range t.Cells() {
 		clear(line)
 		for i, cell := range row {
@@ -27,6 +24,15 @@ func (t *Table) WriteCSV(w io.Writer) error {
 		_, _ = out.WriteString(strings.Join(line, ",") + "\n")
 	}
 	return out.Flush()
+}
+
+// CSVHeader returns the line with the names of columns.
+func CSVHeader(columns []Column) string {
+	names := make([]string, len(columns))
+	for i, column := range columns {
+		names[i] = quoteCSV(column.Name)
+	}
+	return strings.Join(names, ",") + "\n"
 }
 
 // quoteCSV differs from encoding/csv, which cannot quote an empty string.

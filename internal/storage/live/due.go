@@ -50,6 +50,7 @@ func (j *job) skipCopiedLogs() {
 		if copied && !j.tail.parts[i].begun && log.from < log.stable {
 			log.end = log.from
 			j.skipped[i] = log.from
+			j.midCommit = j.midCommit || log.status.Transactional // The other logs go on beyond this one's end.
 		}
 	}
 }

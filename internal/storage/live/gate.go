@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
@@ -27,14 +28,15 @@ type gate struct {
 	running bool
 	used    time.Time
 
-	// These belong to the goroutine that runs the refreshes.
+	// These belong to whoever has the turn.
+	turn        *semaphore.Weighted
 	writes      *rate.Limiter
 	requestedAt time.Time
 	overtakenAt time.Time // when a tail last failed to keep up with the logs
 }
 
 func newGate() *gate {
-	return &gate{writes: rate.NewLimiter(writesPerSecond, writeBurst)}
+	return &gate{turn: semaphore.NewWeighted(1), writes: rate.NewLimiter(writesPerSecond, writeBurst)}
 }
 
 // refresh is one comparison of a table with its logs. The loads that arrive before it begins share it.
@@ -47,6 +49,21 @@ type refresh struct {
 	err     error
 	found   *due          // nil if it failed before it could trust the logs
 	skipped map[int]int64 // by partition, where the view ends although the log goes on
+	// midCommit means that the view may end after a transaction's marker in one log, and before it in another.
+	midCommit bool
+}
+
+func newRefresh() *refresh { return &refresh{done: make(chan struct{}), skipped: map[int]int64{}} }
+
+// gateOf needs the lock.
+func (l *Tables) gateOf(entry metadata.Table) *gate {
+	g := l.gates[entry.Location]
+	if g == nil {
+		g = newGate()
+		l.gates[entry.Location] = g
+	}
+	g.used = l.now()
+	return g
 }
 
 // nextRefresh returns a refresh that begins after the call. owed is nil until a refresh has found what is due to the
@@ -59,14 +76,9 @@ func (l *Tables) nextRefresh(entry metadata.Table, owed *due) *refresh {
 		close(stopped.done)
 		return stopped
 	}
-	g := l.gates[entry.Location]
-	if g == nil {
-		g = newGate()
-		l.gates[entry.Location] = g
-	}
-	g.used = l.now()
+	g := l.gateOf(entry)
 	if g.next == nil {
-		g.next = &refresh{done: make(chan struct{}), skipped: map[int]int64{}}
+		g.next = newRefresh()
 	}
 	g.next.oldest = older(g.next.oldest, owed)
 	if !g.running {
@@ -79,8 +91,10 @@ func (l *Tables) nextRefresh(entry metadata.Table, owed *due) *refresh {
 // runRefreshes runs a table's refreshes until no load is waiting.
 func (l *Tables) runRefreshes(g *gate, entry metadata.Table) {
 	for {
+		_ = g.turn.Acquire(context.Background(), 1) // It fails only if its context ends.
 		r := l.takeRefresh(g)
 		if r == nil {
+			g.turn.Release(1)
 			return
 		}
 
@@ -89,14 +103,18 @@ func (l *Tables) runRefreshes(g *gate, entry metadata.Table) {
 		r.view, r.err = job.run(ctx)
 		cancel()
 		close(r.done)
-
-		// A refresh is paid for afterwards, so that it delays only later ones. These waits fail only once the process
-		// stops, and the next refresh then does too.
-		_ = l.budget.spend(l.ctx, job.work())
-		if job.writes {
-			_ = g.writes.Wait(l.ctx)
-		}
+		job.endTurn()
 	}
+}
+
+// endTurn pays for a refresh, so that its cost delays only later ones. The waits fail only once the process stops, and
+// the next refresh then does too.
+func (j *job) endTurn() {
+	_ = j.budget.spend(j.ctx, j.work())
+	if j.writes {
+		_ = j.gate.writes.Wait(j.ctx)
+	}
+	j.gate.turn.Release(1)
 }
 
 func (l *Tables) takeRefresh(g *gate) *refresh {

@@ -58,9 +58,14 @@ func (j *job) attempt(ctx context.Context) (*overlay.View, error) {
 	if err := j.readTable(ctx); err != nil {
 		return nil, err
 	}
-	if err := j.readLogs(ctx); err != nil {
+	if err := j.readLogs(ctx, j); err != nil {
 		return nil, err
 	}
+	return j.build(ctx)
+}
+
+// build returns the view of the table and the logs as they were read.
+func (j *job) build(ctx context.Context) (*overlay.View, error) {
 	if err := j.openTail(ctx); err != nil {
 		return nil, err
 	}

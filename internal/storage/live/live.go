@@ -114,6 +114,8 @@ type Dependencies struct {
 	Dictionaries *dictionary.Registry // may be nil: values with dictionaries are then unreadable
 	// RequestCopy asks the topic's storage worker to copy all its records now.
 	RequestCopy func(context.Context, *metadata.Topic) error
+	// Committing returns the topics of the transactions that are decided, and may still lack a marker.
+	Committing func(context.Context) ([]uuid.UUID, error)
 	// Held reports whether Redis may have an outdated state of a topic, which is about to be restored.
 	Held func(topic string) bool
 	// DiskLow reports whether the store shares a disk with Redis that is almost full.
@@ -198,15 +200,16 @@ func (l *Tables) Sync(ctx context.Context, name string, mayRead func(topic strin
 // tail is too large or the log is changing hands, it waits until ctx ends and then returns that cause. It returns
 // chain.ErrNoTable if the table's topic is gone or no longer tiered.
 func (l *Tables) Load(ctx context.Context, entry metadata.Table) (*overlay.View, error) {
-	view, err := l.load(ctx, entry)
+	r, err := l.load(ctx, entry)
 	l.Observer.LiveLoaded(resultOf(err))
 	if err != nil {
 		return nil, fmt.Errorf("load live table %s: %w", entry.Name, err)
 	}
-	return view, nil
+	return r.view, nil
 }
 
-func (l *Tables) load(ctx context.Context, entry metadata.Table) (*overlay.View, error) {
+// load returns a successful refresh.
+func (l *Tables) load(ctx context.Context, entry metadata.Table) (*refresh, error) {
 	var owed *due
 	var cause error
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
@@ -224,7 +227,7 @@ func (l *Tables) load(ctx context.Context, entry metadata.Table) (*overlay.View,
 		owed = cmp.Or(owed, r.found)
 		switch {
 		case r.err == nil && r.shows(owed):
-			return r.view, nil
+			return r, nil
 		case r.err == nil:
 			continue // the view was for an older load
 		case !mayPass(r.err):

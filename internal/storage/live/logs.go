@@ -59,8 +59,8 @@ func (log *partitionLog) trimmedByHand(was openSegment) bool {
 	})
 }
 
-// readLogs reads the status of all partitions, and finds what each adds to the table.
-func (j *job) readLogs(ctx context.Context) error {
+// listLogs starts a reading of the topic's partitions.
+func (j *job) listLogs() []*partitionLog {
 	j.logs = make([]partitionLog, j.topic.Partitions)
 	all := make([]*partitionLog, len(j.logs))
 	for i := range j.logs {
@@ -68,12 +68,13 @@ func (j *job) readLogs(ctx context.Context) error {
 		j.logs[i] = partitionLog{number: int32(i), keys: keys, identity: j.Redis.IdentityOf(keys.Stream)}
 		all[i] = &j.logs[i]
 	}
-	statuses, err := j.readStatuses(ctx, all)
-	if err != nil {
-		return err
-	}
-	for i, log := range all {
-		log.status = statuses[i]
+	return all
+}
+
+// fitLogs finds what each partition adds to the table, once their statuses have been read.
+func (j *job) fitLogs(ctx context.Context) error {
+	for i := range j.logs {
+		log := &j.logs[i]
 		if err := j.fitToTable(ctx, log); err != nil {
 			return fmt.Errorf("partition %d: %w", i, err)
 		}
@@ -83,12 +84,12 @@ func (j *job) readLogs(ctx context.Context) error {
 }
 
 // readStatuses reads the current status of some logs. It fails unless they are still on the same Redis.
-func (j *job) readStatuses(ctx context.Context, logs []*partitionLog) ([]redisstream.PartitionStatus, error) {
+func (l *Tables) readStatuses(ctx context.Context, logs []*partitionLog) ([]redisstream.PartitionStatus, error) {
 	keys := make([]redisstream.Keys, len(logs))
 	for i, log := range logs {
 		keys[i] = log.keys
 	}
-	statuses, err := j.Redis.ReadStatuses(ctx, keys)
+	statuses, err := l.Redis.ReadStatuses(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +97,7 @@ func (j *job) readStatuses(ctx context.Context, logs []*partitionLog) ([]redisst
 		switch {
 		case statuses[i].Err != nil:
 			return nil, fmt.Errorf("partition %d: %w", log.number, statuses[i].Err)
-		case j.Redis.IdentityOf(log.keys.Stream) != log.identity:
+		case l.Redis.IdentityOf(log.keys.Stream) != log.identity:
 			return nil, fmt.Errorf("%w: Redis restarted or failed over", errUnsettled)
 		}
 	}

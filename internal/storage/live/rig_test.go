@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/apache/iceberg-go"
+	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
@@ -29,12 +30,13 @@ import (
 // rig is a storage worker, and live tables in what could be another process.
 type rig struct {
 	*tiertest.Rig
-	live     *Tables
-	store    *storetest.Counting
-	seen     *observer
-	requests atomic.Int64 // for copies
-	diskLow  atomic.Bool
-	ahead    atomic.Int64 // of the live tables' clock, which otherwise stands still
+	live       *Tables
+	store      *storetest.Counting
+	seen       *observer
+	requests   atomic.Int64 // for copies
+	diskLow    atomic.Bool
+	ahead      atomic.Int64 // of the live tables' clock, which otherwise stands still
+	committing func() []uuid.UUID
 }
 
 func newRig(t *testing.T) *rig {
@@ -43,6 +45,7 @@ func newRig(t *testing.T) *rig {
 	r.Set.JSON = typedcolumns.Limits{Columns: 256, NameBytes: 128}
 	r.store = storetest.NewCounting(r.Plain)
 	r.Tables.Root += "/korvet"
+	r.committing = func() []uuid.UUID { return nil }
 	r.live = r.newProcess()
 	return r
 }
@@ -60,7 +63,8 @@ func (r *rig) newProcess() *Tables {
 			r.requests.Add(1)
 			return nil
 		},
-		Held: func(string) bool { return false }, DiskLow: r.diskLow.Load, Observer: r.seen,
+		Committing: func(context.Context) ([]uuid.UUID, error) { return r.committing(), nil },
+		Held:       func(string) bool { return false }, DiskLow: r.diskLow.Load, Observer: r.seen,
 		Log: slog.New(slog.DiscardHandler),
 	})
 	began := time.Now()

@@ -44,6 +44,9 @@ func parseState(v resp.Value) (last string, stable int64, known bool) {
 	return last, stable, true
 }
 
+// hasStableField reads the reply to appendStateQuery.
+func hasStableField(v resp.Value) bool { return len(v.Elems) > 1 && !v.Elems[1].Null }
+
 // LastStable returns the offset below which every transaction has its marker on the primary. If a fence happened while
 // the status was being read, known is false and the offset is the log start.
 func (ps *PartitionStatus) LastStable() (offset int64, known bool) {

@@ -42,6 +42,8 @@ type PartitionStatus struct {
 	Referenced int64
 	// OldestAbort is the offset of the first marker in the abort index; 0 if it is empty.
 	OldestAbort int64
+	// Transactional means that the partition has had a transaction.
+	Transactional bool
 
 	First, Last ID    // of the open segment's first and last entry; zero if it is empty
 	FirstOffset int64 // of the entry First
@@ -155,6 +157,7 @@ func (ps *PartitionStatus) setStream(info *streamInfo, state resp.Value) {
 	}
 	var recorded string
 	recorded, ps.stable, ps.stableKnown = parseState(state)
+	ps.Transactional = hasStableField(state)
 	last := info.lastGenerated
 	ps.Exists = info.exists
 	ps.added = info.added

@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -70,7 +71,7 @@ type Cluster struct {
 	Client     func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
 	ACLs       *acl.Authorizer // nil if they are off
 	// Status asks a broker, and fails soon if it does not respond. topic selects the metrics.Report, or is
-	// SettingsTopic or a query for TrafficTopics or HistoryTopic.
+	// SettingsTopic or a query for TrafficTopics, HistoryTopic or AnswerAboutQueries.
 	Status func(ctx context.Context, broker int32, topic string) (BrokerStatus, error)
 	// Full returns the reports of the Redis primaries that are full. It does not block.
 	Full func() []*pressure.Snapshot
@@ -87,6 +88,7 @@ type BrokerStatus struct {
 
 	Topics  map[string]metrics.Traffic `json:"topics,omitzero"`  // only for TrafficTopics, and then not nil
 	History []metrics.Traffic          `json:"history,omitzero"` // only for HistoryTopic, and then not nil
+	Queries []result.Running           `json:"queries,omitzero"` // only from AnswerAboutQueries, and then not nil
 }
 
 // Console is safe for concurrent use.

@@ -187,6 +187,8 @@ components:
         max_bytes: {description: 'Of a result''s rows, as JSON.', format: int64, type: integer}
         max_rows: {type: integer}
         memory_bytes: {description: Of all running queries together., format: int64, type: integer}
+        spill_bytes: {description: Of one query's temporary files., format: int64, type: integer}
+        stream_timeout_ms: {format: int64, type: integer}
         timeout_ms: {format: int64, type: integer}
       type: object
     ErrorResponse:
@@ -579,6 +581,11 @@ components:
         value_encoding: {type: string}
         warning: {type: string}
       type: object
+    QueryList:
+      properties:
+        queries: {description: The oldest first., items: {$ref: '#/components/schemas/ResultRunning'}, type: array}
+        warning: {description: Names the brokers whose queries are missing., type: string}
+      type: object
     QuotaChange:
       properties:
         limits: {additionalProperties: {nullable: true, type: string}, description: 'By their names in the list. Rates take units, as in 10MB.', nullable: true, type: object}
@@ -661,6 +668,19 @@ components:
         line: {description: From 1., type: integer}
         offset: {description: 'In Unicode code points, from 0.', type: integer}
       type: object
+    ResultRunning:
+      properties:
+        address: {type: string}
+        age_ms: {format: int64, type: integer}
+        broker: {type: integer}
+        cpu_ms: {format: int64, type: integer}
+        id: {type: string}
+        memory_bytes: {format: int64, type: integer}
+        query: {description: 'The first 1,000 characters. Parameters are not shown.', type: string}
+        spill_bytes: {format: int64, type: integer}
+        state: {description: 'waiting, running, or throttled by a quota.', type: string}
+        user: {type: string}
+      type: object
     ResultTable:
       properties:
         columns: {items: {$ref: '#/components/schemas/ResultColumn'}, type: array}
@@ -721,9 +741,11 @@ components:
       type: object
     SqlRequest:
       properties:
-        format: {description: 'json (the default), csv, or spreadsheet for CSV without formulas.', type: string}
+        format: {description: 'json (the default), csv, spreadsheet for CSV without formulas, or parquet.', type: string}
         max_rows: {description: Lowers the broker's limit on rows., nullable: true, type: integer}
+        params: {description: 'An array of values for ? and $1, or an object of values for $name.', oneOf: [{items: {}, type: array}, {type: object}]}
         query: {description: One query in DuckDB's SQL., type: string}
+        stream: {description: Sends the whole result as CSV while it is computed. Parquet is always streamed., type: boolean}
       type: object
     SqlStatus:
       properties:
@@ -1242,9 +1264,26 @@ paths:
         description: At most 2.0 MiB.
         required: true
       responses:
-        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ResultTable'}}, text/csv: {schema: {type: string}}}, description: The result., headers: {Korvet-Truncated: {description: 'With CSV: whether it is cut off.', schema: {type: boolean}}, Korvet-Warning: {description: 'With CSV: one for each warning.', schema: {type: string}}}}
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ResultTable'}}, application/vnd.apache.parquet: {schema: {format: binary, type: string}}, text/csv: {schema: {type: string}}}, description: The result., headers: {Korvet-Truncated: {description: 'With CSV: whether it is cut off.', schema: {type: boolean}}, Korvet-Warning: {description: 'With CSV and Parquet: one for each warning.', schema: {type: string}}}}
         default: {$ref: '#/components/responses/Error'}
       summary: Run one read-only query on the tables; closing the connection stops it
+  /sql/queries:
+    get:
+      operationId: listQueries
+      parameters: []
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/QueryList'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: 'The queries that wait or run on any broker: all for an administrator, or else the caller''s'
+  /sql/queries/{id}:
+    delete:
+      operationId: stopQuery
+      parameters:
+        - {in: path, name: id, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ResultRunning'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Stop one of those queries
   /subjects:
     get:
       operationId: listSubjects

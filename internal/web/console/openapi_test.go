@@ -25,6 +25,10 @@ func (s schemas) of(t reflect.Type) object {
 		return object{"type": "array", "items": object{}}
 	}
 
+	if t == reflect.TypeFor[sqlParams]() {
+		return object{"oneOf": []object{{"type": "array", "items": object{}}, {"type": "object"}}}
+	}
+
 	switch t.Kind() {
 	case reflect.Pointer:
 		schema := s.of(t.Elem())
@@ -88,9 +92,10 @@ func (s schemas) operation(r route) object {
 		result = s.content("One object on each line.", "x-ndjson", r.result)
 	case mediaResult:
 		result["content"].(object)[r.media] = object{"schema": object{"type": "string"}}
+		result["content"].(object)[mediaParquet] = object{"schema": object{"type": "string", "format": "binary"}}
 		result["headers"] = object{
 			"Korvet-Truncated": object{"description": "With CSV: whether it is cut off.", "schema": object{"type": "boolean"}},
-			"Korvet-Warning":   object{"description": "With CSV: one for each warning.", "schema": object{"type": "string"}},
+			"Korvet-Warning":   object{"description": "With CSV and Parquet: one for each warning.", "schema": object{"type": "string"}},
 		}
 	case mediaBytes:
 		result["content"] = object{r.media: object{"schema": object{"type": "string", "format": "binary"}}}

@@ -37,6 +37,7 @@ func pages() []page {
 		{"/tables", "tables", "Tables", returning(listTables)},
 		{"/tables/{topic}", "table", "Tables", returning(tablePage)},
 		{"/sql", "sql", "SQL", returning(sqlPage)},
+		{"/sql/queries", "queries", "SQL", returning(listQueries)},
 		{"/brokers", "brokers", "Brokers", returning(listBrokers)},
 		{"/brokers/{broker}", "broker", "Brokers", returning(getBroker)},
 		{"/transactions", "transactions", "Transactions", returning(listTransactions)},

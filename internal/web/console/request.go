@@ -25,6 +25,9 @@ import (
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
+// ClientID is that of the console's requests, for quotas.
+const ClientID = "korvet-console"
+
 const (
 	// requestTimeout is below the HTTP server's write timeout. It also ends a tail, whose caller must then log in
 	// again.
@@ -103,7 +106,7 @@ func (op operation) withTimeout(ctx context.Context) (context.Context, context.C
 
 func clientOptions() []kgo.Opt {
 	return append(kafkaadmin.LargeFrames(),
-		kgo.ClientID("korvet-console"), kgo.RequestRetries(4), kgo.MetadataMinAge(250*time.Millisecond),
+		kgo.ClientID(ClientID), kgo.RequestRetries(4), kgo.MetadataMinAge(250*time.Millisecond),
 		messages.Partitioner(), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(maxBodyBytes),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 }

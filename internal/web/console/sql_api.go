@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// resultTimeout is how long a client may take to receive a result.
+	mediaCSV = "text/csv; charset=utf-8"
+	// resultTimeout is how long a client may take to receive a result, or one part of a stream.
 	resultTimeout = time.Minute
 	// maxWarningHeaderBytes keeps a response's headers within the 4 KiB that proxies allow by default.
 	maxWarningHeaderBytes = 2 << 10
@@ -31,9 +32,30 @@ type sqlStatus struct {
 }
 
 type sqlRequest struct {
-	Query   string `json:"query" doc:"One query in DuckDB's SQL."`
-	Format  string `json:"format" doc:"json (the default), csv, or spreadsheet for CSV without formulas."`
-	MaxRows *int   `json:"max_rows" doc:"Lowers the broker's limit on rows."`
+	Query   string    `json:"query" doc:"One query in DuckDB's SQL."`
+	Params  sqlParams `json:"params" doc:"An array of values for ? and $1, or an object of values for $name."`
+	Format  string    `json:"format" doc:"json (the default), csv, spreadsheet for CSV without formulas, or parquet."`
+	MaxRows *int      `json:"max_rows" doc:"Lowers the broker's limit on rows."`
+	Stream  bool      `json:"stream" doc:"Sends the whole result as CSV while it is computed. Parquet is always streamed."`
+}
+
+// sqlParams keeps the text of the parameters, so that their numbers stay exact.
+type sqlParams struct{ json.RawMessage }
+
+func (r *sqlRequest) isStream() bool { return r.Stream || r.Format == string(engine.Parquet) }
+
+func (r *sqlRequest) validate() error {
+	switch {
+	case !slices.Contains([]string{"", "json", "csv", "spreadsheet", "parquet"}, r.Format):
+		return invalid("format must be json, csv, spreadsheet or parquet")
+	case r.MaxRows != nil && *r.MaxRows < 1:
+		return invalid("max_rows must be at least 1")
+	case r.isStream() && r.Format != string(engine.CSV) && r.Format != string(engine.Parquet):
+		return invalid("stream needs the format csv or parquet")
+	case r.isStream() && r.MaxRows != nil:
+		return invalid("a stream is never cut off: use LIMIT in place of max_rows")
+	}
+	return nil
 }
 
 func sqlRoutes() []route {
@@ -42,6 +64,9 @@ func sqlRoutes() []route {
 	return []route{
 		{"GET", "/sql", "getSQL", "Whether the caller can run queries, and their limits", returning(getSQL), nil},
 		{"POST", "/sql", "runSQL", "Run one read-only query on the tables; closing the connection stops it", run, nil},
+		{"GET", "/sql/queries", "listQueries", "The queries that wait or run on any broker: all for an administrator, or else the caller's",
+			returning(listQueries), nil},
+		{"DELETE", "/sql/queries/{id}", "stopQuery", "Stop one of those queries", returning(stopQuery), nil},
 	}
 }
 
@@ -67,13 +92,12 @@ func runSQL(q *request) error {
 		return err
 	case !status.Enabled:
 		return failure(http.StatusNotImplemented, "%s", status.Reason)
-	case !slices.Contains([]string{"", "json", "csv", "spreadsheet"}, body.Format):
-		return invalid("format must be json, csv or spreadsheet")
-	case body.MaxRows != nil && *body.MaxRows < 1:
-		return invalid("max_rows must be at least 1")
+	}
+	if err := body.validate(); err != nil {
+		return err
 	}
 
-	query := engine.Query{Text: body.Query}
+	query := engine.Query{Text: body.Query, Parameters: body.Params.RawMessage}
 	if body.MaxRows != nil {
 		query.MaxRows = min(*body.MaxRows, status.Limits.MaxRows)
 	}
@@ -81,10 +105,15 @@ func runSQL(q *request) error {
 	// A query may outlast the server's write timeout. Setting a deadline fails only if the client is gone.
 	response := http.NewResponseController(q.w)
 	_ = response.SetWriteDeadline(time.Time{})
-	err = q.opt.SQL.Run(q.ctx, query, func(table *result.Table) {
-		_ = response.SetWriteDeadline(time.Now().Add(resultTimeout))
-		_ = writeResult(q.w, table, body.Format) // The client may be gone.
-	})
+	if body.isStream() {
+		err = q.streamResult(query, engine.Format(body.Format))
+	} else {
+		err = q.opt.SQL.Run(q.ctx, query, func(table *result.Table) {
+			_ = response.SetWriteDeadline(time.Now().Add(resultTimeout))
+			_ = writeResult(q.w, table, body.Format) // The client may be gone.
+		})
+	}
+
 	if failed, ok := errors.AsType[*engine.Error](err); ok {
 		return q.sqlError(failed)
 	}
@@ -107,13 +136,17 @@ func writeResult(w http.ResponseWriter, table *result.Table, format string) erro
 	return encoder.Encode(table)
 }
 
-// setCSVHeaders adds what CSV has no place for. The warning about a cut-off is the last one, and must be sent.
+// setCSVHeaders adds what CSV has no place for.
 func setCSVHeaders(h http.Header, table *result.Table) {
-	h.Set("Content-Type", "text/csv; charset=utf-8")
+	h.Set("Content-Type", mediaCSV)
 	h.Set("Korvet-Truncated", strconv.FormatBool(table.Truncated))
+	addWarningHeaders(h, table.Warnings)
+}
 
+// addWarningHeaders begins with the last warning, because that of a cut-off is the last and must be sent.
+func addWarningHeaders(h http.Header, warnings []string) {
 	room := maxWarningHeaderBytes
-	for _, warning := range slices.Backward(table.Warnings) {
+	for _, warning := range slices.Backward(warnings) {
 		escaped := strconv.QuoteToASCII(warning)
 		room -= len(escaped)
 		if room < 0 {
@@ -131,6 +164,8 @@ func (q *request) sqlError(failed *engine.Error) error {
 		e.Code = http.StatusForbidden
 	case engine.Busy:
 		e.Code = http.StatusTooManyRequests
+	case engine.Stopped:
+		e.Code = http.StatusConflict
 	case engine.Unavailable, engine.Canceled, engine.Failed:
 		e.Code = http.StatusServiceUnavailable
 		e.Message = redact.Text(e.Message)

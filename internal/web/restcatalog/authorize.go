@@ -1,6 +1,7 @@
 package restcatalog
 
 import (
+	"context"
 	"net/http"
 	"slices"
 
@@ -10,11 +11,13 @@ import (
 )
 
 // access returns the rights of a request's caller.
-func (c *Catalog) access(q *call) (acl.Access, error) {
+func (c *Catalog) access(q *call) (acl.Access, error) { return c.accessOf(q.r.Context()) }
+
+func (c *Catalog) accessOf(ctx context.Context) (acl.Access, error) {
 	if c.settings.Access == nil {
 		return acl.Access{}, nil
 	}
-	access, err := c.settings.Access(q.r.Context())
+	access, err := c.settings.Access(ctx)
 	if err != nil {
 		return access, problemOf(err)
 	}

@@ -19,6 +19,8 @@ type LiveTables interface {
 	Sync(ctx context.Context, name string, mayRead func(topic string) bool) error
 	// Load returns a view with every record that was readable before the last Sync.
 	Load(ctx context.Context, entry metadata.Table) (*overlay.View, error)
+	// LoadTogether returns views of one moment, by their tables' locations. With an error, it may return some or none.
+	LoadTogether(ctx context.Context, entries []metadata.Table) (map[string]*overlay.View, error)
 }
 
 // namespaces returns the names of the catalog's namespaces.
@@ -42,6 +44,10 @@ func (c *Catalog) syncLive(ctx context.Context, q *call, name string) error {
 	if err != nil {
 		return err
 	}
+	return c.sync(ctx, access, name)
+}
+
+func (c *Catalog) sync(ctx context.Context, access acl.Access, name string) error {
 	if _, err := c.tables(); err != nil {
 		return err
 	}
@@ -68,7 +74,10 @@ func (c *Catalog) loadLive(q *call) error {
 	if err != nil {
 		return err
 	}
-	view, err := c.settings.Live().Load(ctx, entry)
+	view := pinnedView(ctx, entry)
+	if view == nil {
+		view, err = c.settings.Live().Load(ctx, entry)
+	}
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,14 @@ func (v *fixedViews) Load(_ context.Context, entry metadata.Table) (*overlay.Vie
 	return &overlay.View{Location: "view-of-" + entry.Name, Metadata: []byte("{}")}, nil
 }
 
+func (*fixedViews) LoadTogether(_ context.Context, entries []metadata.Table) (map[string]*overlay.View, error) {
+	views := map[string]*overlay.View{}
+	for _, entry := range entries {
+		views[entry.Location] = &overlay.View{Location: "pinned-" + entry.Name, Metadata: []byte("{}")}
+	}
+	return views, nil
+}
+
 func TestTheLiveNamespaceHasEachTableReadOnly(t *testing.T) {
 	t.Parallel()
 	views := &fixedViews{}

@@ -1,0 +1,114 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/query/schedule"
+)
+
+// runInGrowingSizes runs a query, and again in the next size while it runs out of memory. Nobody can tell from a
+// query's text how much memory it takes, and most need little. Running one twice is safe, because it only reads.
+func (e *Engine) runInGrowingSizes(j *job) error {
+	size := e.sizes.lookUp(j)
+	if j.output.isStream() {
+		size = max(size, large) // Once a stream has begun, it has no second attempt.
+	}
+
+	for {
+		err := e.attempt(j, size)
+		if !isKind(err, OutOfMemory) || size == whole {
+			return err
+		}
+
+		size++
+		e.sizes.remember(j, size)
+		if j.output.hasBegun() {
+			return err
+		}
+	}
+}
+
+func (e *Engine) attempt(j *job, size size) error {
+	ticket, err := e.awaitTurn(j, size)
+	if err != nil {
+		return err
+	}
+	defer e.scheduler.Release(ticket)
+	j.usage.Store(&usage{})
+	defer j.usage.Store(nil)
+
+	g := e.settings.grant(size, ticket.Slots)
+	if j.output.isStream() {
+		g = g.forStream()
+	}
+	if err := e.execute(j, g); err != nil {
+		return err
+	}
+
+	took := time.Since(j.began)
+	e.settings.Observe("ok", took)
+	j.output.finish(took)
+	return nil
+}
+
+func (e *Engine) awaitTurn(j *job, size size) (*schedule.Ticket, error) {
+	request := schedule.Request{
+		User: j.user(), IsLong: j.output.isStream() && size != whole,
+		Delay: e.settings.Throttle(j.caller, 0, 0), Bytes: len(j.Text) + len(j.Parameters),
+	}
+	request.Need, request.Want = e.settings.slotsFor(size)
+	if request.IsLong {
+		request.Want = request.Need
+	}
+
+	timeout := e.settings.timeout()
+	if request.Delay > timeout {
+		return nil, failure(Busy, "your quota allows the next query in %s", request.Delay.Round(time.Second))
+	}
+	ctx, cancel := context.WithTimeoutCause(j.ctx, timeout,
+		failure(Busy, "the query has waited %s for others to end (korvet.sql.max-concurrent): try again later", timeout))
+	defer cancel()
+
+	ticket, err := e.scheduler.Acquire(ctx, request)
+	if errors.Is(err, schedule.ErrQueueFull) {
+		return nil, failure(Busy, "%v: try again later", err)
+	}
+	return ticket, err
+}
+
+func (e *Engine) execute(j *job, g grant) error {
+	ctx, cancel := e.withTimeout(j, g)
+	defer cancel()
+
+	s, err := e.pool.acquire(j.caller, g)
+	if err != nil {
+		return err
+	}
+	defer e.pool.release(s)
+	defer context.AfterFunc(ctx, func() { s.stop(context.Cause(ctx)) })()
+
+	if err := s.setUp(); err != nil {
+		return err
+	}
+	watcher := watch(&e.pool, j, s)
+	err = newExecution(&e.settings, j, s).run(ctx)
+	wasPaused := watcher.finish()
+
+	if wasPaused && isKind(err, Timeout) {
+		return failure(Timeout, "the query has reached its time limit while your quota was slowing it down")
+	}
+	return err
+}
+
+// withTimeout starts the time limit of one attempt. A stream in the size whole keeps other large queries waiting, so it
+// gets no more time than they do.
+func (e *Engine) withTimeout(j *job, g grant) (context.Context, context.CancelFunc) {
+	timeout, setting := e.settings.timeout(), "korvet.sql.timeout"
+	if j.output.isStream() && g.size != whole {
+		timeout, setting = time.Duration(e.settings.StreamTimeoutMs)*time.Millisecond, "korvet.sql.stream-timeout"
+	}
+	return context.WithTimeoutCause(j.ctx, timeout,
+		failure(Timeout, "the query was stopped after %s (%s): filter it by time, or read fewer columns", timeout, setting))
+}

@@ -1,0 +1,147 @@
+package engine
+
+import (
+	"fmt"
+	"hash/maphash"
+	"runtime"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/korvet-io/korvet/internal/security"
+)
+
+// size is how much of the broker one attempt at a query gets.
+type size int
+
+const (
+	// small has one slot. It does not spill, since a query is faster with more memory than with a disk.
+	small size = iota
+	// large has several slots, and spills.
+	large
+	// whole is for what cannot spill, such as long lists. It may use all memory, and has one thread, which needs least.
+	// It leaves a slot to other users, and gives way if they need that slot's memory.
+	whole
+)
+
+const (
+	// bytesPerThread is the memory that DuckDB's manual asks for with each thread.
+	bytesPerThread = 125_000_000
+	// largeBytes is enough for DuckDB to sort, join and group most tables with a disk.
+	largeBytes = 256 << 20
+	// processBytes is what DuckDB takes before its first query.
+	processBytes = 24 << 20
+	// minBufferBytes lets small queries run however many slots share the memory.
+	minBufferBytes = 32 << 20
+)
+
+// slotsFor returns the slots that a size needs, and those that it takes if they are free.
+func (s *Settings) slotsFor(size size) (need, want int) {
+	allButOne := max(s.Concurrent-1, 1)
+	switch size {
+	case small:
+		return 1, 1
+	case large:
+		slotBytes := s.MemoryBytes / int64(s.Concurrent)
+		enough := int((largeBytes + slotBytes - 1) / slotBytes)
+		return min(enough, max(s.Concurrent/2, 1)), allButOne
+	}
+	return allButOne, allButOne
+}
+
+// grant is what one attempt may use.
+type grant struct {
+	size size
+	// memoryBytes is the process's part of the memory. The process may exceed it while others leave theirs unused.
+	memoryBytes int64
+	// bufferBytes is DuckDB's own limit, which covers its operators and its cache of files, but not all of its memory.
+	bufferBytes int64
+	spillBytes  int64 // set by the pool, since it depends on the process's folder
+	threads     int
+	// allowsReordering lets DuckDB limit the bytes of a Parquet row group. With one thread, the order stays as it is.
+	allowsReordering bool
+	// sortsInSmallPieces lets DuckDB sort wide rows, and costs a fifth more time.
+	sortsInSmallPieces bool
+}
+
+func (s *Settings) grant(size size, slots int) grant {
+	available := s.availableMemory()
+	g := grant{size: size, memoryBytes: available / int64(s.Concurrent) * int64(slots)}
+	g.bufferBytes = max((g.memoryBytes-processBytes)/5*4, minBufferBytes)
+	g.threads = min(runtime.GOMAXPROCS(0), max(int(s.MemoryBytes/bytesPerThread), 1))
+
+	g.sortsInSmallPieces = size >= large
+	if size == whole {
+		g.bufferBytes = max(available/5*4, minBufferBytes)
+		g.threads = 1
+	}
+	return g
+}
+
+func (s *Settings) availableMemory() int64 { return s.MemoryBytes - s.Taken() }
+
+// forStream gives a stream one thread. Several would have to hold their rows until it is their turn to print.
+func (g grant) forStream() grant {
+	g.threads = 1
+	g.allowsReordering = true
+	return g
+}
+
+// adjustableSettings are those of grant.statements, which stay open when DuckDB's configuration is locked. A query
+// cannot change them, because it can only be a SELECT.
+const adjustableSettings = "['memory_limit', 'max_temp_directory_size', 'threads', 'preserve_insertion_order']"
+
+func (g grant) statements() string {
+	// DuckDB merges a sort in pieces of 122,880 rows, which must fit into memory however much it may spill. This pragma
+	// is meant for tests, but it is the only way to get pieces of 2,048 rows.
+	pieces := "disable_verify_parallelism"
+	if g.sortsInSmallPieces {
+		pieces = "verify_parallelism"
+	}
+
+	return fmt.Sprintf("SET max_temp_directory_size = '%dB'; SET memory_limit = '%dB'; SET threads = %d; "+
+		"SET preserve_insertion_order = %t; PRAGMA %s; ", g.spillBytes, g.bufferBytes, g.threads, !g.allowsReordering, pieces)
+}
+
+const (
+	maxKnownSizes = 4096
+	// knownSizeLasts lets a query return to a smaller size after its table has shrunk.
+	knownSizeLasts = 10 * time.Minute
+)
+
+// knownSizes remembers the queries that were too large for the size small, so that a dashboard does not fail its first
+// attempt at each refresh. It holds only hashes of their text.
+type knownSizes struct {
+	seed    maphash.Seed
+	byQuery *lru.Cache[uint64, knownSize]
+}
+
+type knownSize struct {
+	size  size
+	since time.Time
+}
+
+func newKnownSizes() *knownSizes {
+	byQuery, _ := lru.New[uint64, knownSize](maxKnownSizes) // It fails only for a size below 1.
+	return &knownSizes{seed: maphash.MakeSeed(), byQuery: byQuery}
+}
+
+func (k *knownSizes) key(j *job) uint64 {
+	type query struct {
+		user security.Principal
+		text string
+	}
+	return maphash.Comparable(k.seed, query{j.caller.Principal, j.Text})
+}
+
+func (k *knownSizes) lookUp(j *job) size {
+	known, ok := k.byQuery.Get(k.key(j))
+	if !ok || time.Since(known.since) > knownSizeLasts {
+		return small
+	}
+	return known.size
+}
+
+func (k *knownSizes) remember(j *job, size size) {
+	k.byQuery.Add(k.key(j), knownSize{size, time.Now()})
+}

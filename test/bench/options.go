@@ -31,6 +31,7 @@ type options struct {
 	QueryTables      []string        `json:"query_tables"`
 	QueryEngines     []string        `json:"query_engines"`
 	SQLRecords       int             `json:"sql_records"`
+	SQLScale         float64         `json:"sql_scale"`
 	RestartRecords   int             `json:"restart_records"`
 	QuietFor         time.Duration   `json:"quiet_for"`
 	OverflowMemory   int             `json:"overflow_memory"`
@@ -226,6 +227,7 @@ func defineQueryFlags(flags *flag.FlagSet, o *options, l *lists) {
 	flags.StringVar(&l.queryTables, "query-tables", strings.Join(queryTableKinds, ","), "tables of the queries measure")
 	flags.StringVar(&l.queryEngines, "query-engines", strings.Join(queryEngines, ","), "engines of the queries measure")
 	flags.IntVar(&o.SQLRecords, "sql-records", 10_000_000, "rows of the large table in the sql measure")
+	flags.Float64Var(&o.SQLScale, "sql-scale", 1, "TPC-H's scale factor in the sql measure")
 	flags.BoolVar(&o.keepTables, "keep-tables", false, "keep the tables of the queries measure, and print their folder")
 }
 

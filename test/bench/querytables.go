@@ -85,13 +85,19 @@ type filling struct {
 	keys int
 }
 
-// fill creates a topic, and returns the id of the last event that was copied.
-func (m *measurement) fill(ctx context.Context, f filling) (event string, err error) {
+// tableSettings are those of a topic that is copied only by copyNow.
+func (m *measurement) tableSettings(format, policy string) map[string]*string {
 	settings := map[string]*string{
-		"remote.storage.enable": new("true"), "remote.storage.iceberg.value.format": new("json"),
-		"cleanup.policy": &f.policy, targetLag: new(noCopies),
+		"remote.storage.enable": new("true"), "remote.storage.iceberg.value.format": &format,
+		"cleanup.policy": &policy, targetLag: new(noCopies),
 	}
 	maps.Copy(settings, m.system.TopicSettings())
+	return settings
+}
+
+// fill creates a topic, and returns the id of the last event that was copied.
+func (m *measurement) fill(ctx context.Context, f filling) (event string, err error) {
+	settings := m.tableSettings("json", f.policy)
 	if err := load.CreateTopic(ctx, m.system.Address(), f.topic, queryPartitions, 1, settings); err != nil {
 		return "", err
 	}

@@ -24,7 +24,7 @@ import (
 )
 
 // The sql measure compares the query API with korvet sql, which starts DuckDB on the same machine and reads the files
-// directly. It also measures what queries cost producers, and a broker that nobody queries.
+// directly, and with a DuckDB that keeps running. It also measures what queries cost producers, and a broker that nobody queries.
 
 const (
 	groupQuery = "SELECT country, count(*) AS n, sum(quantity) AS q FROM clicks GROUP BY 1 ORDER BY 1"
@@ -90,7 +90,26 @@ func (m *sqlMeasurement) run(ctx context.Context) error {
 	if err := m.compare(ctx, "sql.group", func() (string, error) { return groupQuery, nil }); err != nil {
 		return err
 	}
+	if err := m.whileRecordsArrive(ctx); err != nil {
+		return err
+	}
 	return m.producers(ctx)
+}
+
+func (m *sqlMeasurement) whileRecordsArrive(ctx context.Context) error {
+	duck, err := startWarmDuckDB(ctx, m.duckdb)
+	if err != nil {
+		return err
+	}
+	defer duck.close()
+
+	if err := m.againstWarmDuckDB(ctx, duck); err != nil {
+		return err
+	}
+	if err := m.afterUpdates(ctx); err != nil {
+		return err
+	}
+	return m.tpch(ctx, duck)
 }
 
 func (m *sqlMeasurement) unqueried(ctx context.Context) error {

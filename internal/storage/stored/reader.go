@@ -30,6 +30,7 @@ type Record struct {
 	Encoded bool
 	// Aborted is only set if the Reader has KeepAborted.
 	Aborted bool
+	Txn     record.Txn
 }
 
 // Reader iterates over the committed records of a Range in offset order, a page at a time. It follows the open segment
@@ -41,6 +42,9 @@ type Reader struct {
 	KeepAborted bool
 	// Prefetch, if set before the first Read, is told of each reference that will be resolved soon. It must not block.
 	Prefetch func(l0ref.Ref)
+	// Marker, if set before the first Read, is told of each transaction marker, possibly before the records that precede
+	// it. If the open segment is sealed meanwhile, markers can repeat. It must not block.
+	Marker func(offset int64, marker record.Control)
 
 	log      Log
 	resolver Resolver
@@ -171,6 +175,9 @@ func (r *Reader) endSegment(ctx context.Context) error {
 
 // take receives an entry while the connection is held. Plain records of a sealed segment are passed on without a copy.
 func (r *Reader) take(e *redisstream.Entry) bool {
+	if e.Kind == redisstream.ControlEntry && r.Marker != nil {
+		r.Marker(e.LastOffset, e.Control)
+	}
 	if r.omits(e) {
 		return true
 	}
@@ -200,6 +207,7 @@ func (r *Reader) omits(e *redisstream.Entry) bool {
 func (r *Reader) beginEntry(e *redisstream.Entry) {
 	r.record.Record = e.Record
 	r.record.AppendMs = int64(e.ID.Ms)
+	r.record.Txn = e.Txn
 	r.record.Encoded = e.Kind == redisstream.RecordEntry
 	r.record.Aborted = r.KeepAborted && r.scan.Aborted(e)
 }

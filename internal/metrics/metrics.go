@@ -73,6 +73,7 @@ type Metrics struct {
 
 	Catalog *Catalog
 	Live    *Live
+	Lookups *Lookups
 	SQL     *SQL
 
 	registry *registry
@@ -122,6 +123,7 @@ func New(o Options) *Metrics {
 
 		Catalog: newCatalog(r),
 		Live:    newLive(r),
+		Lookups: newLookups(r),
 		SQL:     newSQL(r),
 
 		registry: r,

@@ -81,7 +81,7 @@ type Dependencies struct {
 	Dictionaries *dictionary.Registry // may be nil: values with dictionaries are then unreadable
 	// Committing returns the producers whose commits are decided, and may still lack markers.
 	Committing func(context.Context) (map[int64]bool, error)
-	// LogsWhole reports whether Redis has all that this broker has acknowledged, or else starts the repair.
+	// LogsWhole reports whether the leaders have restored all that a new Redis server lacked, as far as they can.
 	LogsWhole func(context.Context) bool
 	Observer  Observer
 

@@ -114,7 +114,7 @@ func (s *partitionSearch) run(ctx context.Context, latest *results) error {
 		return ErrTooLarge
 	}
 
-	deletesKey := s.view.deletesKey()
+	deletesKey := s.deletesKey()
 	for _, r := range s.found {
 		deletes, err := deletesKey(ctx, &r.Record)
 		if err != nil {
@@ -162,12 +162,21 @@ func (s *partitionSearch) keep(in *record.Record, appendMs int64) *Record {
 }
 
 // deletesKey returns the table's test for a tombstone, so that a key does not vanish only when its record is copied.
-func (v *view) deletesKey() func(context.Context, *record.Record) (bool, error) {
-	if v.table == nil {
+func (s *partitionSearch) deletesKey() func(context.Context, *record.Record) (bool, error) {
+	v := s.view
+	config := &v.topic.Config
+	if !config.RemoteStorage || s.finder.Tier == nil {
 		return typedcolumns.DeletesKey(false, typedcolumns.Decoding{}, nil)
 	}
-	byEvents := v.topic.Config.AppliesDeleteEvents(v.table.state.HasEventColumns())
-	return typedcolumns.DeletesKey(byEvents, v.table.state.Decoding, v.table.table.Schemas)
+
+	var decoding typedcolumns.Decoding
+	hasEventColumns := false
+	if v.table != nil {
+		decoding = v.table.state.Decoding
+		hasEventColumns = v.table.state.HasEventColumns()
+	}
+	decoding.Flattening = config.Flattening(decoding.Flattening)
+	return typedcolumns.DeletesKey(config.AppliesDeleteEvents(hasEventColumns), decoding, s.finder.Tier.Schemas)
 }
 
 // size returns 0 for nil.

@@ -55,12 +55,8 @@ func (t *tailSearch) searchChunk(ctx context.Context, c *chunk) error {
 			}
 
 			present, err := t.readRecord(ctx, c, offset)
-			if err != nil {
+			if err != nil || !present {
 				return err
-			}
-			if !present {
-				t.markOutdated(c)
-				return nil
 			}
 		}
 	}
@@ -76,10 +72,13 @@ func (t *tailSearch) readRecord(ctx context.Context, c *chunk, offset int64) (pr
 			t.keepStored(r)
 		}
 	})
+	if err == nil && !present {
+		t.markOutdated(c)
+	}
 	return present, err
 }
 
-// scanChunk reads all records of a chunk that has no index.
+// scanChunk reads all records of a chunk that has no index. It notes only offsets, since a later record may supersede each.
 func (t *tailSearch) scanChunk(ctx context.Context, c *chunk) error {
 	t.finder.Observer.KeysScanned()
 	from := max(c.from, t.log.from)
@@ -87,11 +86,12 @@ func (t *tailSearch) scanChunk(ctx context.Context, c *chunk) error {
 
 	var seen int64
 	replaced := false
+	latest := map[string]int64{}
 	for _, part := range []span{{from: from, to: stable, findAborts: true}, {from: stable, to: c.to}} {
 		read, err := t.log.read(ctx, part, func(r *stored.Record) {
 			replaced = replaced || r.AppendMs > c.lastMs
 			if !r.Aborted && t.wants(&r.Record) && t.isCommitted(r.Offset) {
-				t.keepStored(r)
+				latest[string(r.Key)] = r.Offset
 			}
 		})
 		if err != nil {
@@ -102,6 +102,13 @@ func (t *tailSearch) scanChunk(ctx context.Context, c *chunk) error {
 
 	if replaced || seen < min(c.seen, c.to-from) {
 		t.markOutdated(c)
+		return nil
+	}
+
+	for _, offset := range latest {
+		if _, err := t.readRecord(ctx, c, offset); err != nil {
+			return err
+		}
 	}
 	return nil
 }

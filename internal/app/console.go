@@ -94,9 +94,11 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 			Report: h.metrics.Traffic.Report(topic),
 		}
 	}
+	keys := p.newKeyFinder()
+	h.running.Go(func() { keys.Run(ctx) })
 	h.console.Store(&console.Cluster{
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.FullSnapshots, Freshness: p.freshness(),
-		ACLs: p.acls, Advice: p.layoutAdvice(), RequestCopy: p.requestCopy, Live: p.live,
+		ACLs: p.acls, Advice: p.layoutAdvice(), RequestCopy: p.requestCopy, Live: p.live, Keys: keys, Quotas: p.quotas,
 		Durability: p.durability(),
 		Storage:    inspect.Live{Namespace: h.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
 		Registry:   newRegistry(p, h.cfg.SchemaRegistry.Level()),

@@ -29,6 +29,7 @@ type lossRecorder struct {
 	// survival is how long after a rewind a broker that has died is certainly missing from the list.
 	survival time.Duration
 	store    atomic.Pointer[metadata.Store] // nil until it is open
+	servers  serverChanges
 
 	mu       sync.Mutex
 	unstored map[string]metadata.Loss // by id
@@ -92,6 +93,7 @@ func (r *lossRecorder) redisRewound(address string, server redisio.Identity) {
 func (r *lossRecorder) run(ctx context.Context, logs *partition.Manager, identity func() redisio.Identity) {
 	checked := identity()
 	for tick := time.Tick(lossInterval); ; {
+		r.servers.see(identity(), time.Now())
 		select {
 		case <-tick:
 		case <-ctx.Done():

@@ -56,6 +56,11 @@ func (p *recordPrinter) print(ctx context.Context, r *kgo.Record) (err error) {
 	if err != nil {
 		return err
 	}
+	return p.printDecoded(r, d)
+}
+
+// printDecoded prints a record with the decoded parts of d in place of its own.
+func (p *recordPrinter) printDecoded(r *kgo.Record, d decodedRecord) (err error) {
 	p.printed.Add(1)
 	key, value := r.Key, r.Value
 	if d.KeyDecoded != nil {

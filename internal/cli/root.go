@@ -134,6 +134,7 @@ func newRoot(e *env) *cobra.Command {
 		newUsers(e), newMigrate(e), newRedis(e), newCluster(e), newTables(e), newRecover(e), newUpgrade(e),
 		newBackup(e), newVersion(e), newHealthcheck(e))
 	root.AddCommand(newProduce(e), newConsume(e), newSQL(e), newDuckDB(e), newSchemas(e), newDoctor(e), newProfile(e))
+	root.AddCommand(newGet(e))
 	root.SetVersionTemplate(versionLine())
 	useCommonParsers(root)
 	e.addCompletions(root)

@@ -22,7 +22,9 @@ import (
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/quota"
 	"github.com/korvet-io/korvet/internal/storage/live"
+	"github.com/korvet-io/korvet/internal/storage/lookup"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/web"
 )
@@ -64,6 +66,8 @@ type Cluster struct {
 	Metadata   *metadata.Store
 	Storage    inspect.Live
 	Live       *live.Tables // nil without a remote tier
+	Keys       *lookup.Finder
+	Quotas     *quota.Manager
 	Freshness  freshness.Source
 	Durability durability.Source
 	Advice     layoutadvice.Store
@@ -96,13 +100,15 @@ type Console struct {
 	opt                      Options
 	templates                map[string]*template.Template
 	operations, reads, tails chan struct{} // semaphores; a tail is also a read
+	lookups                  chan struct{} // a semaphore
 	surveys                  surveys
 }
 
 // New returns a console.
 func New(o Options) *Console {
 	return &Console{o, parseTemplates(), make(chan struct{}, maxOperations), make(chan struct{}, o.MaxReads),
-		make(chan struct{}, max(1, o.MaxReads*3/4)), surveys{byKey: map[string]surveyState{}}}
+		make(chan struct{}, max(1, o.MaxReads*3/4)), make(chan struct{}, lookupsPerRead*o.MaxReads),
+		surveys{byKey: map[string]surveyState{}}}
 }
 
 // Register adds the console's routes. Requests must carry their security.Caller.
@@ -115,6 +121,7 @@ func (c *Console) Register(mux *http.ServeMux) {
 	for path, allowed := range methods {
 		mux.Handle(apiPrefix+path, c.guard(serveNoRoute(allowed)))
 	}
+	mux.Handle(apiPrefix+"/topics/{topic}/keys/", c.guard(refuseKeyPath))
 	for _, p := range pages() {
 		mux.Handle("GET "+p.path, c.guard(c.servePage(p)))
 	}

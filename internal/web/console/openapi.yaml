@@ -354,6 +354,33 @@ components:
         reason: {type: string}
         records: {format: int64, type: integer}
       type: object
+    KeyRecord:
+      properties:
+        fields: {description: 'Those that the read asks for, from the whole record.', items: {$ref: '#/components/schemas/MessagesFieldValue'}, type: array}
+        headers: {items: {$ref: '#/components/schemas/MessagesHeader'}, type: array}
+        key: {nullable: true, type: string}
+        key_decoded: {$ref: '#/components/schemas/DecodedPart'}
+        key_encoding: {type: string}
+        offset: {format: int64, type: integer}
+        other_partitions: {description: Those in which the key has an older record., items: {type: integer}, type: array}
+        partition: {nullable: true, type: integer}
+        size: {description: 'Bytes of the whole key, value and headers.', type: integer}
+        timestamp: {format: int64, type: integer}
+        topic: {type: string}
+        truncated: {type: boolean}
+        value: {nullable: true, type: string}
+        value_decoded: {$ref: '#/components/schemas/DecodedPart'}
+        value_encoding: {type: string}
+      type: object
+    KeyRecords:
+      properties:
+        records: {description: 'One for each key, in order; null if it has no record.', items: {$ref: '#/components/schemas/KeyRecord'}, type: array}
+      type: object
+    KeysRequest:
+      properties:
+        encoding: {description: 'Of all keys: base64, hex, json for keys that have a schema or, for text, absent.', type: string}
+        keys: {description: At most 100., items: {nullable: true, type: string}, type: array}
+      type: object
     LagHistory:
       properties:
         lag: {description: 'A point every 2 seconds, oldest first; null if it was not measured.', items: {format: int64, nullable: true, type: integer}, type: array}
@@ -1482,6 +1509,31 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ConsumerList'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: The groups with offsets in a topic, and their lag in it
+  /topics/{topic}/keys:
+    post:
+      operationId: getKeys
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/KeysRequest'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/KeyRecords'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The latest committed records of several keys in a compacted topic
+  /topics/{topic}/keys/{key}:
+    get:
+      operationId: getKey
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+        - {in: path, name: key, required: true, schema: {type: string}}
+        - {description: '`base64`, `hex`, `json` for a key that has a schema or, for text, absent.', in: query, name: encoding, schema: {type: string}}
+        - {description: 'The key if the path has `-`, for keys such as `..` and the empty one.', in: query, name: key, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/KeyRecord'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The latest committed record of a key in a compacted topic; 404 if it has none
   /topics/{topic}/messages:
     delete:
       operationId: emptyTopic

@@ -87,6 +87,10 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	if err != nil {
 		return nil, err
 	}
+	if op.lookup {
+		result, err = op.run(q)
+		return result, q.explain(err)
+	}
 	q.kafka, err = q.Client(security.CallerFrom(ctx), clientOptions()...)
 	if err != nil {
 		return nil, err
@@ -116,6 +120,8 @@ func clientOptions() []kgo.Opt {
 func (c *Console) semaphores(q *request, op operation) []chan struct{} {
 	follow, _ := strconv.ParseBool(q.query.Get("follow"))
 	switch {
+	case op.lookup:
+		return []chan struct{}{c.lookups}
 	case op.media == "":
 		return []chan struct{}{c.operations}
 	case op.media == mediaResult:

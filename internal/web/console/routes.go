@@ -22,6 +22,7 @@ type operation struct {
 	body, result reflect.Type
 	media        string // if set, run reads records and writes a response of this type itself, unless it fails
 	anonymous    bool   // see the function of this name
+	lookup       bool   // see lookingUp
 }
 
 const (
@@ -130,7 +131,7 @@ func routes() []route {
 			"Remove a subject's own level, with its other settings", returning(resetCompatibility), subject},
 		{"PUT", "/compatibility", "setGlobalCompatibility", "Set the level of the subjects that have none",
 			accepting(setGlobalCompatibility), nil},
-	}, sqlRoutes(), adminRoutes(list))
+	}, keyRoutes(), sqlRoutes(), adminRoutes(list))
 }
 
 func (c *Console) serveAPI(route route) http.HandlerFunc {

@@ -1,5 +1,5 @@
-// The page of messages: search, continuation and live tail.
-import { explain, isTemporary, read, sleep } from "./api.js";
+// The page of messages: search, continuation, live tail and look-up by key.
+import { call, explain, isTemporary, pagePath, parse, read, sleep } from "./api.js";
 import { fitColumns, suggestFields } from "./columns.js";
 import { count, fieldsOf, fill, find, setQuery } from "./dom.js";
 import { openExport } from "./export.js";
@@ -149,6 +149,35 @@ async function tail(signal) {
     part("failure").textContent = explain(error);
     await sleep(2000);
   }
+}
+
+/**
+ * Shows the latest record of a key.
+ * @param {Record<string, string>} fields
+ * @param {AbortSignal} signal
+ */
+async function lookUp({ key, encoding }, signal) {
+  records.replaceChildren();
+  const response = await call("POST", pagePath.replace(/messages$/, "keys"), { keys: [key], encoding }, signal);
+  /** @type {(Message & {other_partitions?: number[]}) | null} */
+  const record = parse(await response.text()).records[0];
+  if (!record) {
+    status.textContent = "The key has no record, or its latest is a tombstone.";
+    return;
+  }
+
+  const others = record.other_partitions ? ` It has older ones in partition ${record.other_partitions.join(", ")}.` : "";
+  status.textContent = `The latest committed record of the key.${others}`;
+  fitColumns(record);
+  records.append(Object.assign(recordRow(record), { open: true }));
+}
+
+const lookupForm = document.querySelector("#lookup");
+if (lookupForm instanceof HTMLFormElement) {
+  lookupForm.onsubmit = (event) => {
+    event.preventDefault();
+    start((signal) => lookUp(fieldsOf(lookupForm), signal));
+  };
 }
 
 form.onsubmit = (event) => {

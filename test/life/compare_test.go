@@ -66,6 +66,9 @@ func (w *world) compareTopic(t *topic) {
 			differences = append(differences, w.compareTable(t, liveNamespace), w.compareTable(t, tableNamespace))
 			differences = append(differences, w.compareSQL(t))
 		}
+		if t.compacted() {
+			differences = append(differences, w.compareLookups(t))
+		}
 
 		// Expired records may leave between two reads, and the comparison has then used an outdated start.
 		if err := w.adoptStarts(t); err != nil {

@@ -9,6 +9,7 @@
 //   - The live table has the same records as rows, with their typed columns. It adds the history, and has only the
 //     latest row of each key if the topic is compacted.
 //   - The table has those rows up to the end that it states. At the last step, that must be all of them.
+//   - If the topic is compacted, a look-up on any machine returns the latest record of each key.
 //
 // A record that is missing, repeated, changed or unknown fails the test at once. The test waits only for what korvet
 // removes in the background, such as expired rows. Once such a record is gone, it must never return.

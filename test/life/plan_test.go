@@ -39,6 +39,7 @@ var actions = []action{
 	{name: "turn compaction on or off", weight: 2, topics: compactedTopics, run: (*world).toggleCompaction},
 	{name: "turn the tier off", weight: 1, topics: allTopics, run: (*world).endTiering},
 	{name: "re-create the topic", weight: 2, topics: allTopics, run: (*world).recreate, mayRush: true},
+	{name: "look up keys", weight: 2, topics: compactedTopics, run: (*world).lookUpKeys},
 
 	{name: "keep a history", weight: 3, topics: historyTopics, run: (*world).keepHistory},
 	{name: "drop the history's values", weight: 1, topics: historyTopics, run: (*world).dropHistoryValues},

@@ -36,6 +36,7 @@ type options struct {
 	QuietFor         time.Duration   `json:"quiet_for"`
 	OverflowMemory   int             `json:"overflow_memory"`
 	Steady           steadyOptions   `json:"steady"`
+	Lookups          lookupOptions   `json:"lookups"`
 	Records          map[int]int     `json:"records"`
 	TailRate         map[int]int     `json:"tail_rate"`
 	LatencyRate      int             `json:"latency_rate"`
@@ -78,12 +79,12 @@ var (
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
 		"latency", "share", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
-		"queries", "sql", "steady",
+		"queries", "lookups", "sql", "steady",
 	}, trafficMeasures...)
 	// onceMeasures have rounds of their own, and are not taken in every scenario.
 	onceMeasures = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier", "table",
-		"restart", "overflow", "queries", "sql", "steady",
+		"restart", "overflow", "queries", "lookups", "sql", "steady",
 	}, trafficMeasures...)
 )
 
@@ -185,7 +186,8 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.AOF, "aof", "off", "append-only file of each Redis: off, everysec, always")
 	flags.StringVar(&o.Profile, "profile", "",
 		"take a CPU profile of korvet's broker during this measure, and measure nothing else: produce, cached, "+
-			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, table, overflow, steady, "+strings.Join(trafficMeasures, ", "))
+			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, table, overflow, lookups, steady, "+
+			strings.Join(trafficMeasures, ", "))
 	flags.DurationVar(&o.ProfileFor, "profile-for", 3*time.Second,
 		"how long the profile is taken; the load must last longer (-records)")
 	flags.BoolVar(&o.TLS, "tls", false, "producers and consumers connect over TLS")
@@ -206,6 +208,7 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	defineTableFlags(flags, o, l)
 	defineQueryFlags(flags, o, l)
 	o.Steady.defineFlags(flags)
+	o.Lookups.defineFlags(flags)
 	return flags
 }
 
@@ -265,6 +268,9 @@ func (o *options) complete() error {
 		return err
 	}
 	if err := errors.Join(o.validateTable(), o.validateQueries(), o.Steady.validate(), o.validateLZ4()); err != nil {
+		return err
+	}
+	if err := o.Lookups.validate(); err != nil {
 		return err
 	}
 	if o.GroupMembers < 1 || o.IdleGroups < 1 || o.CommitRate < 1 || o.GroupsFor < time.Second ||

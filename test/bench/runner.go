@@ -217,6 +217,9 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runScenarios(ctx); err != nil {
 		return err
 	}
+	if err := r.runLookups(ctx); err != nil {
+		return err
+	}
 	if err := r.runSQL(ctx); err != nil {
 		return err
 	}

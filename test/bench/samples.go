@@ -161,6 +161,7 @@ var metrics = slices.Concat(
 	},
 	trafficMetrics(),
 	overflowMetrics(),
+	lookupMetrics,
 	sqlMetrics,
 	steadyMetrics(),
 	tableMetrics(),

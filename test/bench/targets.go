@@ -94,6 +94,7 @@ func judge(s *samples) []target {
 	j.queries()
 	j.restarts()
 	j.overflow()
+	j.lookups()
 	j.sql()
 	j.steady()
 	j.compressing()

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/cli/escape"
-	"github.com/korvet-io/korvet/internal/cli/rows"
 	"github.com/korvet-io/korvet/internal/cli/tablecheck"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/input/rows"
 )
 
 // tableTimeout bounds the wait for a table's types, so that records can be sent while the object store is down.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/korvet-io/korvet/internal/admin/messages"
-	"github.com/korvet-io/korvet/internal/cli/rows"
+	"github.com/korvet-io/korvet/internal/input/rows"
 	"github.com/korvet-io/korvet/internal/schema/codec"
 )
 

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/korvet-io/korvet/internal/admin/messages"
-	"github.com/korvet-io/korvet/internal/cli/rows"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/input/rows"
 )
 
 // recordInput turns the input of korvet produce into records.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"github.com/korvet-io/korvet/internal/cli/textfile"
+	"github.com/korvet-io/korvet/internal/input/textfile"
 )
 
 // readLines unpacks gzip and decodes the input by its byte order mark. Otherwise it leaves the bytes as they are.

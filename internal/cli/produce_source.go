@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/korvet-io/korvet/internal/cli/rows"
+	"github.com/korvet-io/korvet/internal/input/rows"
 )
 
 // source is one input of korvet produce. A regular file can be read twice, and so is checked before it is sent.

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/cli/textfile"
+	"github.com/korvet-io/korvet/internal/input/textfile"
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )

@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"syscall"
 
-	"github.com/korvet-io/korvet/internal/cli/textfile"
+	"github.com/korvet-io/korvet/internal/input/textfile"
 )
 
 // betweenFiles ends the last statement of a file, which may end in a comment or without a semicolon.

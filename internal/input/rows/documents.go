@@ -10,7 +10,7 @@ import (
 	"io"
 	"unicode/utf8"
 
-	"github.com/korvet-io/korvet/internal/cli/textfile"
+	"github.com/korvet-io/korvet/internal/input/textfile"
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
 )
 

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/cli/textfile"
+	"github.com/korvet-io/korvet/internal/input/textfile"
 	"github.com/korvet-io/korvet/internal/schema/codec"
 )
 

@@ -9,9 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/korvet-io/korvet/internal/admin/messages"
 	"github.com/korvet-io/korvet/internal/input/rows"
-	"github.com/korvet-io/korvet/internal/schema/codec"
 )
 
 // csvFlags state what korvet produce would otherwise find out from a CSV file.
@@ -82,12 +80,4 @@ func (f *csvFlags) validateFor(isAuto bool) error {
 		return errors.New("--date-order needs --date-column, unless the topic has --table auto")
 	}
 	return nil
-}
-
-// acceptedKinds returns nil if there is no schema.
-func acceptedKinds(e *messages.Encoder) func(field string) codec.Kinds {
-	if e == nil {
-		return nil
-	}
-	return codec.Encoder{Schema: e.Schema, Message: e.Message}.Accepts
 }

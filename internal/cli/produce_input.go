@@ -111,7 +111,7 @@ func expandTabs(text string) string { return strings.ReplaceAll(text, `\t`, "\t"
 // read calls each as soon as a record is complete.
 func (f *recordInput) read(in io.Reader, each func(line int, r *kgo.Record) error) error {
 	if len(f.keyFields) > 0 {
-		f.rowKey = rows.NewKey(f.keyFields, acceptedKinds(f.encoders.Key))
+		f.rowKey = rows.NewKey(f.keyFields, f.encoders.Key.AcceptedKinds())
 	}
 
 	emit := func(line int, text []byte) error {
@@ -145,7 +145,7 @@ func (f *recordInput) read(in io.Reader, each func(line int, r *kgo.Record) erro
 	case "documents":
 		return rows.ReadDocuments(in, sink)
 	case "csv":
-		f.csv.Accepts = acceptedKinds(f.encoders.Value)
+		f.csv.Accepts = f.encoders.Value.AcceptedKinds()
 		return f.csv.Read(in, sink)
 	}
 	return f.readByLine(in, emit)

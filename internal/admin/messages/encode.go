@@ -18,6 +18,14 @@ type Encoder struct {
 	unprefixed bool // the id is left out; see Encoders.FitTopic
 }
 
+// AcceptedKinds returns the schema's codec.Encoder.Accepts, or nil for a nil Encoder.
+func (e *Encoder) AcceptedKinds() func(field string) codec.Kinds {
+	if e == nil {
+		return nil
+	}
+	return codec.Encoder{Schema: e.Schema, Message: e.Message}.Accepts
+}
+
 // encode leaves null as it is, so that tombstones pass. So does a nil Encoder with any data.
 func (e *Encoder) encode(part schema.Part, json []byte) ([]byte, []codec.Warning, error) {
 	if e == nil || json == nil {

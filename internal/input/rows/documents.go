@@ -14,6 +14,9 @@ import (
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
 )
 
+// documentBufferBytes holds many objects of the usual size, since one that crosses the buffer's end is read slowly.
+const documentBufferBytes = 32 << 10
+
 // documents reads JSON objects. It never converts a value, so numbers keep all of their digits.
 type documents struct {
 	in   *bufio.Reader
@@ -21,6 +24,8 @@ type documents struct {
 	line int // of the next byte
 	rows int
 	text []byte // the last object as it was written
+
+	compact []byte // the last result of takeBuffered
 }
 
 // ReadDocuments reads any sequence of JSON objects and of arrays of objects, however it is divided into lines.
@@ -29,8 +34,12 @@ func ReadDocuments(in io.Reader, sink Sink) error {
 	if err != nil {
 		return err
 	}
+	return ReadDecodedDocuments(text, sink)
+}
 
-	d := documents{in: bufio.NewReader(text), sink: sink, line: 1}
+// ReadDecodedDocuments is ReadDocuments for the result of textfile.Decode.
+func ReadDecodedDocuments(text io.Reader, sink Sink) error {
+	d := documents{in: bufio.NewReaderSize(text, documentBufferBytes), sink: sink, line: 1}
 	for {
 		first, err := d.next()
 		switch {
@@ -92,9 +101,9 @@ func (d *documents) object(first rune) error {
 	}
 
 	line := d.line
-	compact, err := d.collect()
-	if err != nil || jsonscan.Value(d.text) == nil {
-		return atLine(line, cmp.Or(d.syntaxError(line), err, errors.New("the object is not valid JSON")))
+	compact, err := d.readObject()
+	if err != nil {
+		return atLine(line, cmp.Or(d.syntaxError(line), err))
 	}
 	if !utf8.Valid(compact) {
 		return atLine(line, errors.New("the object is not UTF-8: save the file as UTF-8"))
@@ -104,7 +113,41 @@ func (d *documents) object(first rune) error {
 	return d.sink.Row(line, compact)
 }
 
-// collect reads the rest of an object into d.text, and returns the object without white space.
+// readObject reads the rest of an object into d.text, and returns the object without white space.
+func (d *documents) readObject() ([]byte, error) {
+	if compact := d.takeBuffered(); compact != nil {
+		return compact, nil
+	}
+
+	compact, err := d.collect()
+	if err == nil && jsonscan.Value(d.text) == nil {
+		err = errors.New("the object is not valid JSON")
+	}
+	return compact, err
+}
+
+// takeBuffered is readObject for a valid object that is all in the buffer. Otherwise it reads nothing and returns nil.
+func (d *documents) takeBuffered() []byte {
+	_ = d.in.UnreadRune() // It cannot fail: the opening brace was just read.
+	buffered, _ := d.in.Peek(d.in.Buffered())
+	text := jsonscan.First(buffered)
+	_, _ = d.in.Discard(max(len(text), len("{")))
+	if text == nil {
+		return nil
+	}
+
+	d.text = append(d.text[:0], text...)
+	if !d.sink.Borrows {
+		d.compact = make([]byte, 0, len(text))
+	}
+	d.compact = jsonscan.AppendCompact(d.compact[:0], text)
+	if len(d.compact) < len(text) {
+		d.line += bytes.Count(text, []byte("\n"))
+	}
+	return d.compact
+}
+
+// collect is readObject, except that it does not check the syntax.
 func (d *documents) collect() (compact []byte, _ error) {
 	compact = []byte{'{'}
 	d.text = append(d.text[:0], '{')

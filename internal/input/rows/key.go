@@ -42,7 +42,7 @@ func (k *Key) Of(value []byte) ([]byte, error) {
 	object := []byte{'{'}
 	for _, field := range k.fields {
 		text := fieldText(value, field.name)
-		if trimmed := bytes.TrimSpace(text); looksNumeric(string(trimmed)) {
+		if trimmed := bytes.TrimSpace(text); len(trimmed) < len(text) && looksNumeric(string(trimmed)) {
 			text = trimmed // In a column of numbers, the cell would have lost its padding too.
 		}
 		if len(text) == 0 {

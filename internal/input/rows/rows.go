@@ -9,8 +9,10 @@ import (
 
 // Sink receives the rows of a file.
 type Sink struct {
-	// Row takes a compact JSON object, which it may keep, and the line on which the row begins. An error ends the file.
+	// Row takes a compact JSON object, and the line on which the row begins. An error ends the file.
 	Row func(line int, object []byte) error
+	// Borrows promises that Row neither keeps nor changes the object, which saves a copy.
+	Borrows bool
 	// CheckSize returns an error if a row with this many bytes of input is too long. It is called as the row grows.
 	CheckSize func(bytes int) error
 	// Warn reports an assumption. Warnings of the same kind repeat each other.

@@ -15,6 +15,45 @@ func Value(text []byte) []byte {
 	return nil
 }
 
+// First returns the JSON value with which text begins, or nil if that is invalid or incomplete.
+func First(text []byte) []byte {
+	if end := skipValue(text, 0, 0); end >= 0 {
+		return text[:end]
+	}
+	return nil
+}
+
+// AppendCompact appends a valid value without the white space between its tokens.
+func AppendCompact(out, raw []byte) []byte {
+	if !hasSpace(raw) {
+		return append(out, raw...)
+	}
+
+	copied := 0
+	for at := 0; at < len(raw); {
+		switch c := raw[at]; {
+		case c == '"':
+			at, _ = String(raw, at)
+		case c <= ' ':
+			out = append(out, raw[copied:at]...)
+			at++
+			copied = at
+		default:
+			at++
+		}
+	}
+	return append(out, raw[copied:]...)
+}
+
+func hasSpace(text []byte) bool {
+	for _, space := range []byte(" \n\t\r") {
+		if bytes.IndexByte(text, space) >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // Elements calls f for each element of a valid JSON value, and reports whether that is an array.
 func Elements(raw []byte, f func(raw []byte)) bool {
 	return raw[0] == '[' && skipElements(raw, 0, 0, f) >= 0

@@ -27,7 +27,9 @@ type Address struct {
 // functions may be called concurrently for different partitions. A method's take function gets a partition's result
 // and checks its error code.
 type Exchange[P any] struct {
-	Client  *kgo.Client
+	Client *kgo.Client
+	// Broker, if it is set, reaches the leaders in place of Client.
+	Broker  func(id int32) kmsg.Requestor
 	Address func(P) Address
 	// Fail is called for a partition that has got no result, or for which take has returned an error.
 	Fail func(P, error)
@@ -55,7 +57,7 @@ func (x Exchange[P]) eachLeader(parts []P, send func(*call[P]) error) {
 	var all sync.WaitGroup
 	for leader, parts := range x.ByLeader(parts) {
 		all.Go(func() {
-			c := &call[P]{exchange: x, leader: x.Client.Broker(int(leader)), parts: parts}
+			c := &call[P]{exchange: x, leader: x.broker(leader), parts: parts}
 			if err := send(c); err != nil {
 				for _, p := range parts {
 					x.Fail(p, err)
@@ -67,6 +69,13 @@ func (x Exchange[P]) eachLeader(parts []P, send func(*call[P]) error) {
 		})
 	}
 	all.Wait()
+}
+
+func (x Exchange[P]) broker(id int32) kmsg.Requestor {
+	if x.Broker != nil {
+		return x.Broker(id)
+	}
+	return x.Client.Broker(int(id))
 }
 
 // call is one request to a leader.

@@ -24,7 +24,7 @@ type Topic struct {
 
 // DescribeTopic requests a topic's metadata from a broker. It bypasses the client's cache, which remembers a topic's
 // absence for seconds. The topic's error code is returned as a *kerr.Error.
-func DescribeTopic(ctx context.Context, client *kgo.Client, name string) (*Topic, error) {
+func DescribeTopic(ctx context.Context, client kmsg.Requestor, name string) (*Topic, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
 	resp, err := req.RequestWith(ctx, client)
@@ -62,7 +62,8 @@ func (t *Topic) Partitions() []int32 {
 
 func (t *Topic) has(partition int32) bool { return partition >= 0 && int(partition) < len(t.Leaders) }
 
-func (t *Topic) address(partition int32) Address {
+// Address returns a partition with its leader.
+func (t *Topic) Address(partition int32) Address {
 	a := Address{Topic: t.Name, TopicID: t.ID, Partition: partition, Leader: -1, LeaderEpoch: -1}
 	if t.has(partition) {
 		a.Leader = t.Leaders[partition]
@@ -96,7 +97,7 @@ func (t *Topic) ListOffsets(
 	ctx context.Context, client *kgo.Client, partitions []int32, at LogOffset,
 ) (map[int32]int64, error) {
 	listed := outcome{offsets: map[int32]int64{}}
-	x := Exchange[int32]{Client: client, Address: t.address, Fail: listed.fail}
+	x := Exchange[int32]{Client: client, Address: t.Address, Fail: listed.fail}
 	x.ListOffsets(ctx, partitions, at, func(p int32, resp *kmsg.ListOffsetsResponseTopicPartition) error {
 		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 			return fmt.Errorf("partition %d: %w", p, err)
@@ -117,7 +118,7 @@ func (t *Topic) Fetch(
 	take func(*kmsg.FetchResponseTopicPartition) error,
 ) error {
 	var fetched outcome
-	x := Exchange[int32]{Client: client, Address: t.address}
+	x := Exchange[int32]{Client: client, Address: t.Address}
 	x.Fail = func(p int32, err error) {
 		if !errors.Is(err, errOmitted) {
 			fetched.fail(p, err)
@@ -146,7 +147,7 @@ func (t *Topic) Produce(ctx context.Context, client *kgo.Client, batches map[int
 		}
 		return fmt.Errorf("partition %d: %w", p, err)
 	}
-	x := Exchange[int32]{Client: client, Address: t.address, Fail: appended.fail}
+	x := Exchange[int32]{Client: client, Address: t.Address, Fail: appended.fail}
 	x.Produce(ctx, slices.Collect(maps.Keys(batches)), fill, take)
 	return appended.offsets, appended.err
 }

@@ -29,8 +29,6 @@ type candidate struct {
 }
 
 func newHashVotes(partitions int) *hashVotes {
-	byMurmur2 := kgo.StickyKeyPartitioner(nil).ForTopic("")
-	java := func(key []byte, n int) int { return byMurmur2.Partition(&kgo.Record{Key: key}, n) }
 	librdkafka := kgo.SaramaHasher(crc32.ChecksumIEEE) // Despite its name, kgo documents it for this use.
 	sarama := kgo.SaramaCompatHasher(func(key []byte) uint32 {
 		h := fnv.New32a()
@@ -39,7 +37,9 @@ func newHashVotes(partitions int) *hashVotes {
 	})
 
 	return &hashVotes{partitions: partitions, candidates: []candidate{
-		{hash: java}, {hash: librdkafka, evidenceBits: minEvidenceBits}, {hash: sarama, evidenceBits: minEvidenceBits},
+		{hash: JavaHash()},
+		{hash: librdkafka, evidenceBits: minEvidenceBits},
+		{hash: sarama, evidenceBits: minEvidenceBits},
 	}}
 }
 

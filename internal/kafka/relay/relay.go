@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 const (
@@ -42,6 +43,8 @@ type request struct {
 	User    []byte     `json:"user"` // JSON would alter a string that is not UTF-8
 	Address netip.Addr `json:"address"`
 	Frame   []byte     `json:"frame"`
+	// Paced means that the sender applies the response's throttle time itself. Otherwise the response is delayed by it.
+	Paced bool `json:"paced,omitempty"`
 }
 
 type response struct {
@@ -62,9 +65,13 @@ func (r *Relay) Serve(ctx context.Context) { r.peers.Serve(ctx, r.handle) }
 
 func (r *Relay) handle(ctx context.Context, q request) response {
 	caller := security.Caller{Principal: security.User(string(q.User)), Address: q.Address}
-	frame, err := r.local.Exchange(ctx, metadata.RelayListener, caller, q.Frame)
+	frame, mutedUntil, err := r.local.Exchange(ctx, metadata.RelayListener, caller, q.Frame)
 	if err != nil {
 		return response{Error: err.Error()}
+	}
+
+	if !q.Paced && !mutedUntil.IsZero() {
+		wait.Sleep(ctx, time.Until(mutedUntil))
 	}
 	return response{Frame: frame}
 }
@@ -120,7 +127,7 @@ func (r *Relay) Client(caller security.Caller, options ...kgo.Opt) (*kgo.Client,
 		}
 		return newConn(func(ctx context.Context, frame []byte) ([]byte, error) {
 			frame, err := r.exchange(ctx, int32(broker), request{
-				[]byte(caller.Principal.Name()), caller.Address, frame,
+				User: []byte(caller.Principal.Name()), Address: caller.Address, Frame: frame,
 			})
 			if err != nil {
 				return nil, fmt.Errorf("broker %d is unavailable: %w", broker, err)

@@ -8,22 +8,23 @@ import (
 	"net/netip"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/security"
-	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 // Exchange serves one request without a connection, for a caller that was authenticated elsewhere. Neither frame has a
-// size prefix, and the response is nil if the request has none. A quota's throttle delays the response.
+// size prefix, and the response is nil if the request has none. The caller must apply a quota's throttle, which ends
+// at mutedUntil. That is the zero time if there is none.
 func (s *Server) Exchange(
 	ctx context.Context, listener string, caller security.Caller, frame []byte,
-) (response []byte, err error) {
+) (response []byte, mutedUntil time.Time, err error) {
 	if s.isClosing() {
-		return nil, ErrServerClosed
+		return nil, mutedUntil, ErrServerClosed
 	}
 	h, body, err := parseHeader(frame, s.flexible)
 	if err != nil {
-		return nil, fmt.Errorf("parse request header: %w", err)
+		return nil, mutedUntil, fmt.Errorf("parse request header: %w", err)
 	}
 	defer func() {
 		if r := recover(); r != nil {
@@ -49,12 +50,12 @@ func (s *Server) Exchange(
 	select {
 	case err = <-done:
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return nil, mutedUntil, ctx.Err()
 	}
 	if until := info.mutedUntil.Load(); until != nil {
-		wait.Sleep(ctx, until.Sub(s.now()))
+		mutedUntil = *until
 	}
-	return encoded, err
+	return encoded, mutedUntil, err
 }
 
 // copyResponse encodes and releases a response.

@@ -20,6 +20,8 @@ const (
 	brokerStatusTimeout = time.Second
 	// budgetPerConsoleRead of korvet.memory-budget allows one read of records at a time.
 	budgetPerConsoleRead = 128 << 20
+	// eventsShare divides korvet.memory-budget into the memory for requests that write events.
+	eventsShare = 16
 )
 
 // consoleRoutes returns nil if this process serves no console.
@@ -36,6 +38,7 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 		MaxReads:    max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
 		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
 		SQL: h.queries, RefuseSQL: h.refuseSQL,
+		EventBytes: int64(c.Memory.Budget / eventsShare),
 	}
 	for _, l := range h.ports.kafka {
 		o.Hosts = append(o.Hosts, l.AdvertisedHost)
@@ -100,6 +103,7 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.FullSnapshots, Freshness: p.freshness(),
 		ACLs: p.acls, Advice: p.layoutAdvice(), RequestCopy: p.requestCopy, Live: p.live, Keys: keys, Quotas: p.quotas,
 		Durability: p.durability(),
+		Requestor:  kafka.Requestor,
 		Storage:    inspect.Live{Namespace: h.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
 		Registry:   newRegistry(p, h.cfg.SchemaRegistry.Level()),
 		Status: func(ctx context.Context, broker int32, topic string) (console.BrokerStatus, error) {

@@ -1,6 +1,7 @@
 package life
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -47,6 +48,7 @@ type record struct {
 	tombstone   bool
 	transaction int // 0 if it has none
 	sent        time.Time
+	posted      int64 // the timestamp that a broker gave it, if it came over HTTP
 
 	doubtful bool // a commit had no response, or a backup was under way: see resolve
 	deleted  bool // SQL has just deleted it
@@ -56,10 +58,16 @@ type record struct {
 	spare bool
 }
 
-func (r *record) timestamp() int64 { return 1_700_000_000_000 + r.n }
+func (r *record) timestamp() int64 { return cmp.Or(r.posted, 1_700_000_000_000+r.n) }
 
-// key stands for the customer without naming them, because tombstones keep their keys after an erasure.
-func (r *record) key() string { return "key" + strings.TrimPrefix(r.customer, "customer") }
+// key stands for the customer without naming them, because tombstones keep their keys after an erasure. Over HTTP
+// the key is a field of the value, and those customers are never erased.
+func (r *record) key() string {
+	if r.posted != 0 {
+		return r.customer
+	}
+	return "key" + strings.TrimPrefix(r.customer, "customer")
+}
 
 // value has a field that is named like one of Kafka's columns, so that the column prefix matters. It also has an object,
 // which is a struct in an auto table.

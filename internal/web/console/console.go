@@ -10,6 +10,7 @@ import (
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/health/freshness"
@@ -27,6 +28,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/lookup"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/web"
+	"github.com/korvet-io/korvet/internal/web/console/ingest"
 )
 
 //go:embed templates static openapi.yaml
@@ -49,6 +51,7 @@ type Options struct {
 	ServesFiles  bool      // its engines can read the tables through this process
 	Registry     bool      // the schema registry is served
 	MaxReads     int       // reads of records at a time
+	EventBytes   int64     // of memory for the requests that write events
 
 	SQL *engine.Engine
 	// RefuseSQL returns why the settings allow a user no queries, or nil.
@@ -59,8 +62,8 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Cluster is the console's view of the brokers. Only Client checks ACLs; operations must authorize their use of the
-// rest.
+// Cluster is the console's view of the brokers. Only Client and Requestor check ACLs; operations must authorize their
+// use of the rest.
 type Cluster struct {
 	Running    context.Context // ends when the broker stops
 	Metadata   *metadata.Store
@@ -73,6 +76,7 @@ type Cluster struct {
 	Advice     layoutadvice.Store
 	Registry   *registry.Registry
 	Client     func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
+	Requestor  func(caller security.Caller, clientID string, broker int32) kmsg.Requestor
 	ACLs       *acl.Authorizer // nil if they are off
 	// Status asks a broker, and fails soon if it does not respond. topic selects the metrics.Report, or is
 	// SettingsTopic or a query for TrafficTopics, HistoryTopic or AnswerAboutQueries.
@@ -102,13 +106,21 @@ type Console struct {
 	operations, reads, tails chan struct{} // semaphores; a tail is also a read
 	lookups                  chan struct{} // a semaphore
 	surveys                  surveys
+	events                   *ingest.Writer
 }
 
 // New returns a console.
 func New(o Options) *Console {
-	return &Console{o, parseTemplates(), make(chan struct{}, maxOperations), make(chan struct{}, o.MaxReads),
-		make(chan struct{}, max(1, o.MaxReads*3/4)), make(chan struct{}, lookupsPerRead*o.MaxReads),
-		surveys{byKey: map[string]surveyState{}}}
+	return &Console{
+		opt:        o,
+		templates:  parseTemplates(),
+		operations: make(chan struct{}, maxOperations),
+		reads:      make(chan struct{}, o.MaxReads),
+		tails:      make(chan struct{}, max(1, o.MaxReads*3/4)),
+		lookups:    make(chan struct{}, lookupsPerRead*o.MaxReads),
+		surveys:    surveys{byKey: map[string]surveyState{}},
+		events:     ingest.NewWriter(o.EventBytes),
+	}
 }
 
 // Register adds the console's routes. Requests must carry their security.Caller.

@@ -14,12 +14,14 @@ import (
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web/console/ingest"
 )
 
 type apiError struct {
 	Code     int              `json:"code"` // the HTTP status
 	Message  string           `json:"message"`
 	Position *result.Position `json:"position,omitempty" doc:"The place of the error in a query."`
+	Progress *ingest.Progress `json:"progress,omitempty" doc:"What became of the events, if any may have been sent."`
 }
 
 func (e *apiError) Error() string { return e.Message }
@@ -83,6 +85,8 @@ func (q *request) explain(err error) error {
 	var cause string
 	switch {
 	case err == nil || describeError(err).Code != http.StatusServiceUnavailable:
+		return err
+	case describeError(err).Progress != nil: // It is explained already.
 		return err
 	case q.Running.Err() != nil:
 		cause = "the broker is stopping"

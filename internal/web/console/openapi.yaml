@@ -41,6 +41,7 @@ components:
         code: {type: integer}
         message: {type: string}
         position: {allOf: [{$ref: '#/components/schemas/ResultPosition'}], description: The place of the error in a query.}
+        progress: {allOf: [{$ref: '#/components/schemas/IngestProgress'}], description: 'What became of the events, if any may have been sent.'}
       type: object
     Broker:
       properties:
@@ -288,6 +289,30 @@ components:
         oldest: {description: 'About when the oldest row was appended, in Unix milliseconds.', format: int64, type: integer}
         rows: {description: Estimated within a data file that also has other rows., format: int64, type: integer}
         unknown: {description: 'The table cannot be read, so the other fields are 0.', type: boolean}
+      type: object
+    IngestProgress:
+      properties:
+        in_doubt: {description: 'The records that were sent, but neither acknowledged nor refused. They may be stored.', items: {$ref: '#/components/schemas/IngestSpan'}, type: array}
+        written: {description: The records that are stored., items: {$ref: '#/components/schemas/IngestRun'}, type: array}
+      type: object
+    IngestResult:
+      properties:
+        offsets: {description: 'The places of all records, in the order of the body.', items: {$ref: '#/components/schemas/IngestRun'}, type: array}
+        records: {type: integer}
+        timestamp: {description: 'Of every record, in Unix milliseconds. Absent if the topic uses LogAppendTime.', format: int64, type: integer}
+        warning: {type: string}
+      type: object
+    IngestRun:
+      properties:
+        count: {type: integer}
+        offset: {description: Of the first record., format: int64, type: integer}
+        partition: {type: integer}
+        record: {description: 'The first record''s number in the body, from 1.', type: integer}
+      type: object
+    IngestSpan:
+      properties:
+        count: {type: integer}
+        record: {description: 'The first record''s number in the body, from 1.', type: integer}
       type: object
     InspectCell:
       properties:
@@ -1641,6 +1666,23 @@ paths:
         "200": {content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/MessageEvent'}}}, description: One object on each line.}
         default: {$ref: '#/components/responses/Error'}
       summary: Read records with `at` in the body, for a cursor too long for a URL
+  /topics/{topic}/records:
+    post:
+      operationId: writeEvents
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+        - {description: 'The field whose value is the key, such as `user.id`. Separate several by commas.', in: query, name: key_field, schema: {type: string}}
+        - {description: 'Encodes the values. By default the topic''s subject, if it has one. Empty for plain JSON.', in: query, name: value_subject, schema: {type: string}}
+        - {description: The same for the keys., in: query, name: key_subject, schema: {type: string}}
+        - {description: 'The values'' Protobuf message. By default, the first.', in: query, name: message, schema: {type: string}}
+      requestBody:
+        content: {application/json: {schema: {oneOf: [{type: object}, {items: {type: object}, type: array}]}}, application/x-ndjson: {schema: {type: object}}}
+        description: At most 16 MiB, also after gzip is unpacked.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/IngestResult'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Write each JSON object of the body as a record
   /topics/{topic}/schemas:
     get:
       operationId: getTopicSchemas

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/korvet-io/korvet/internal/web/console/ingest"
 )
 
 var update = flag.Bool("update", false, "rewrite openapi.yaml")
@@ -108,7 +110,22 @@ func (s schemas) operation(r route) object {
 		body := s.content("At most "+formatBytes(maxBodyBytes)+".", "json", r.body)
 		body["required"], op["requestBody"] = true, body
 	}
+	if r.takesEvents {
+		op["requestBody"] = eventsBody()
+	}
 	return op
+}
+
+func eventsBody() object {
+	event := object{"type": "object"}
+	return object{
+		"required":    true,
+		"description": "At most " + formatBytes(ingest.MaxBodyBytes) + ", also after gzip is unpacked.",
+		"content": object{
+			"application/json": object{"schema": object{"oneOf": []object{event, {"type": "array", "items": event}}}},
+			mediaLines:         object{"schema": event},
+		},
+	}
 }
 
 func openAPI() object {

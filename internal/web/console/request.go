@@ -23,6 +23,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web/console/ingest"
 )
 
 // ClientID is that of the console's requests, for quotas.
@@ -45,6 +46,7 @@ type request struct {
 	*Cluster
 	opt     *Options
 	surveys *surveys
+	events  *ingest.Writer
 	ctx     context.Context
 	w       http.ResponseWriter
 	http    *http.Request
@@ -59,7 +61,7 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	ctx, cancel := op.withTimeout(r.Context())
 	defer cancel()
 	q := &request{Cluster: c.opt.Cluster(), opt: &c.opt, ctx: ctx, w: w, http: r, query: r.URL.Query(),
-		surveys: &c.surveys}
+		surveys: &c.surveys, events: c.events}
 	if op.anonymous {
 		return op.run(q)
 	}
@@ -87,16 +89,14 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	if err != nil {
 		return nil, err
 	}
-	if op.lookup {
-		result, err = op.run(q)
-		return result, q.explain(err)
+	if needsClient := !op.lookup && !op.takesEvents; needsClient {
+		q.kafka, err = q.Client(security.CallerFrom(ctx), clientOptions()...)
+		if err != nil {
+			return nil, err
+		}
+		defer q.kafka.Close()
+		q.admin = kadm.NewClient(q.kafka)
 	}
-	q.kafka, err = q.Client(security.CallerFrom(ctx), clientOptions()...)
-	if err != nil {
-		return nil, err
-	}
-	defer q.kafka.Close()
-	q.admin = kadm.NewClient(q.kafka)
 	result, err = op.run(q)
 	return result, q.explain(err)
 }
@@ -122,6 +122,8 @@ func (c *Console) semaphores(q *request, op operation) []chan struct{} {
 	switch {
 	case op.lookup:
 		return []chan struct{}{c.lookups}
+	case op.takesEvents:
+		return nil
 	case op.media == "":
 		return []chan struct{}{c.operations}
 	case op.media == mediaResult:

@@ -23,6 +23,7 @@ type operation struct {
 	media        string // if set, run reads records and writes a response of this type itself, unless it fails
 	anonymous    bool   // see the function of this name
 	lookup       bool   // see lookingUp
+	takesEvents  bool   // the body is JSON of any shape; run needs no Kafka client, and is limited by memory alone
 }
 
 const (
@@ -131,7 +132,7 @@ func routes() []route {
 			"Remove a subject's own level, with its other settings", returning(resetCompatibility), subject},
 		{"PUT", "/compatibility", "setGlobalCompatibility", "Set the level of the subjects that have none",
 			accepting(setGlobalCompatibility), nil},
-	}, keyRoutes(), sqlRoutes(), adminRoutes(list))
+	}, keyRoutes(), eventRoutes(), sqlRoutes(), adminRoutes(list))
 }
 
 func (c *Console) serveAPI(route route) http.HandlerFunc {

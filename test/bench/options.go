@@ -78,13 +78,13 @@ var (
 	allSystems   = append(slices.Clone(shownSystems), "previous")
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
-		"latency", "share", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
+		"latency", "share", "http", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
 		"queries", "lookups", "sql", "steady",
 	}, trafficMeasures...)
 	// onceMeasures have rounds of their own, and are not taken in every scenario.
 	onceMeasures = append([]string{
-		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier", "table",
-		"restart", "overflow", "queries", "lookups", "sql", "steady",
+		"start", "joins", "idle", "commits", "transactions", "share", "http", "kcat", "worker", "storage", "tier",
+		"table", "restart", "overflow", "queries", "lookups", "sql", "steady",
 	}, trafficMeasures...)
 )
 
@@ -186,7 +186,7 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.AOF, "aof", "off", "append-only file of each Redis: off, everysec, always")
 	flags.StringVar(&o.Profile, "profile", "",
 		"take a CPU profile of korvet's broker during this measure, and measure nothing else: produce, cached, "+
-			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, table, overflow, lookups, steady, "+
+			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, http, table, overflow, lookups, steady, "+
 			strings.Join(trafficMeasures, ", "))
 	flags.DurationVar(&o.ProfileFor, "profile-for", 3*time.Second,
 		"how long the profile is taken; the load must last longer (-records)")

@@ -199,6 +199,9 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runShare(ctx); err != nil {
 		return err
 	}
+	if err := r.runHTTP(ctx); err != nil {
+		return err
+	}
 	if err := r.runKcat(ctx); err != nil {
 		return err
 	}

@@ -169,6 +169,7 @@ var metrics = slices.Concat(
 	kcatMetrics(),
 	groupMetrics(),
 	transactionMetrics(),
+	httpMetrics(),
 	shareMetrics(),
 	storageMetrics(),
 	tierMetrics(),

@@ -102,6 +102,7 @@ func judge(s *samples) []target {
 	j.kcat()
 	j.groups()
 	j.transactions()
+	j.httpEvents()
 	j.storage()
 	j.tier()
 	j.atMost("resident memory, idle", "start.resident.broker", scenario{}, 1e-6, 40, "MB")

@@ -18,7 +18,7 @@ import (
 
 // Spec describes one client process's load on a new topic.
 type Spec struct {
-	Role         string        `json:"role"` // produce, commit, consume, share or tail (a consumer beside producers)
+	Role         string        `json:"role"` // produce, post, commit, consume, share or tail (a consumer beside producers)
 	Address      string        `json:"address"`
 	Certificate  string        `json:"certificate"` // PEM file to trust; empty without TLS
 	Buffered     int           `json:"buffered"`    // records that a producer may hold; 0: franz-go's default
@@ -61,6 +61,8 @@ func Run(ctx context.Context, spec Spec) (Result, error) {
 	switch spec.Role {
 	case "produce":
 		result, err = runProduce(ctx, spec)
+	case "post":
+		result, err = runPosts(ctx, spec)
 	case "commit":
 		result, err = runCommits(ctx, spec)
 	case "consume":

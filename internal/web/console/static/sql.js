@@ -4,7 +4,8 @@ import { button, element, find, visible } from "./dom.js";
 import { Editor } from "./sql_editor.js";
 import { readLink, writeLink } from "./sql_link.js";
 import { openRecent, remember } from "./sql_recent.js";
-import { chartKind, chooseChart, download, dropResult, sentence, showResult } from "./sql_result.js";
+import { chartColumns, chartKind, chooseChart, download, dropResult, sentence, showResult } from "./sql_result.js";
+import { onChoice } from "./sql_roles.js";
 import { Runner } from "./sql_runner.js";
 import { listSources, suggest } from "./sql_sources.js";
 
@@ -16,6 +17,11 @@ const refresh = find("#refresh", HTMLSelectElement);
 const problem = find("#problem", HTMLElement);
 const linkNotes = find("#link-notes", HTMLElement);
 
+/**
+ * The editor's text when the user last ran a query, and the part of it that was sent.
+ * @type {{text: string, target: import("./sql_editor.js").Target} | undefined}
+ */
+let lastRun;
 let linkTimer = 0;
 const editor = new Editor(find("#editor", HTMLElement), () => {
   clearTimeout(linkTimer);
@@ -37,26 +43,36 @@ const actions = {
   insert: (text) => editor.insert(text),
   run({ query, chart }) {
     editor.replace(query);
-    chooseChart(chart);
+    chooseChart(chart, {});
     scrollTo(0, 0);
     run();
   },
 };
 
 function saveLink() {
-  return writeLink({ q: editor.text, chart: chartKind, refresh: refresh.value });
+  const { number, statements } = editor.target;
+  const statement = number < statements ? `${number}` : "";
+  return writeLink({ q: editor.text, statement, chart: chartKind, columns: chartColumns, refresh: refresh.value });
 }
 
 function run() {
-  const isRepeated = runner.state === "running" && runner.query === editor.text;
-  if (runButton.disabled || isRepeated || !editor.text.trim()) return;
+  const { target, text } = editor;
+  const isRepeated = runner.state === "running" && runner.query === target.query;
+  if (runButton.disabled || isRepeated || !target.query.trim()) return;
 
   problem.replaceChildren();
   linkNotes.replaceChildren();
   editor.clearError();
-  remember(editor.text);
+  remember(target.query);
   saveLink();
-  runner.run(editor.text);
+  lastRun = { text, target };
+  runner.run(target.query);
+}
+
+function runLabel() {
+  const { isSelection, number, statements } = editor.target;
+  if (isSelection) return "Run selection";
+  return statements > 1 ? `Run statement ${number}` : "Run";
 }
 
 function progressText() {
@@ -64,7 +80,7 @@ function progressText() {
   if (runner.state === "downloading") return "Preparing the file…";
   if (runner.state === "stopped") return "Stopped";
   if (runner.state === "idle") return editor.text && !runner.query ? "Not run yet" : "";
-  if (editor.text !== runner.query) return runner.isActive ? "Refreshing the query as you last ran it" : "Edited since the last run";
+  if (editor.text !== lastRun?.text) return runner.isActive ? "Refreshing the query as you last ran it" : "Edited since the last run";
   if (!runner.isActive) return "";
   return problem.hasChildNodes() ? "Trying again…" : "Live";
 }
@@ -74,6 +90,7 @@ function showState() {
   progress.textContent = progressText();
   progress.className = progress.textContent === "Live" ? "state good" : "muted";
 
+  find("#run-label", HTMLElement).textContent = runLabel();
   if (!runner.isActive && document.activeElement === stopButton) runButton.focus();
   stopButton.disabled = !runner.isActive;
   downloadButton.disabled = runner.state === "running";
@@ -89,9 +106,9 @@ function showError(error) {
   if (!(error instanceof ApiError)) return;
 
   if (error.cause === 401) problem.append(button("link", askForLogin, "Log in"));
-  if (error.position && editor.text === runner.query) {
-    const { offset, line, column } = error.position;
-    problem.append(button("link", editor.markError(offset, message), `Go to line ${line}, column ${column}`));
+  if (error.position && editor.text === lastRun?.text) {
+    const { line, column, go } = editor.markError(lastRun.target, error.position.offset, message);
+    problem.append(button("link", go, `Go to line ${line}, column ${column}`));
   }
 }
 
@@ -108,8 +125,9 @@ async function openLink() {
   if (![...refresh.options].some(({ value }) => value === link.refresh)) refresh.add(new Option(`Every ${link.refresh} s`, link.refresh));
   refresh.value = link.refresh;
   runner.refreshEvery(Number(link.refresh));
-  chooseChart(link.chart);
+  chooseChart(link.chart, link.columns);
   editor.replace(link.q);
+  editor.goToStatement(Number(link.statement));
   linkNotes.textContent = link.notes.join("\n");
   await suggest(link.q, actions);
 }
@@ -157,9 +175,13 @@ refresh.onchange = () => {
   saveLink();
 };
 find("#chart-kind", HTMLElement).onclick = ({ target }) => {
-  if (target instanceof HTMLButtonElement) chooseChart(target.value);
+  if (target instanceof HTMLButtonElement) chooseChart(target.value, chartColumns);
   saveLink();
 };
+onChoice((change) => {
+  chooseChart(chartKind, { ...chartColumns, ...change });
+  saveLink();
+});
 find("#show-recent", HTMLElement).onclick = () => openRecent((query) => editor.replace(query));
 find(".skip", HTMLElement).onclick = (event) => {
   event.preventDefault(); // Its fragment would replace the query.

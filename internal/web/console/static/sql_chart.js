@@ -1,9 +1,11 @@
 // Draws a result as lines or bars.
 import { element, find, patch } from "./dom.js";
 import { numberTicks, timeTicks } from "./sql_axes.js";
+import { rolesOf, showRoles } from "./sql_roles.js";
 import { plotOf } from "./sql_series.js";
 
 /** @import {Result} from "./sql_grid.js" */
+/** @import {Choice} from "./sql_roles.js" */
 /** @import {Plot} from "./sql_series.js" */
 /** @typedef {{x: (value: number) => number, y: (value: number) => number, band: number}} Frame band is a slot's width */
 
@@ -94,13 +96,14 @@ function xAxis(plot, left, right) {
 }
 
 /**
- * A null interrupts the line. Points get a dot if they are few, or have no neighbour.
- * @type {(points: {x: number, y: number}[], frame: Frame) => Element[]}
+ * A null or a gap interrupts the line. Points get a dot if they are few, or are joined to no other.
+ * @type {(points: {x: number, y: number, followsGap?: boolean}[], frame: Frame) => Element[]}
  */
 function line(points, { x, y }) {
   const isDrawn = (i = 0) => Number.isFinite(points[i]?.y);
-  const steps = points.map((p, i) => (isDrawn(i) ? `${isDrawn(i - 1) ? "L" : "M"}${x(p.x).toFixed(1)} ${y(p.y).toFixed(1)}` : ""));
-  const dots = points.filter((_, i) => isDrawn(i) && (points.length <= 20 || !(isDrawn(i - 1) || isDrawn(i + 1))));
+  const isJoined = (i = 0) => isDrawn(i - 1) && isDrawn(i) && !points[i].followsGap;
+  const steps = points.map((p, i) => (isDrawn(i) ? `${isJoined(i) ? "L" : "M"}${x(p.x).toFixed(1)} ${y(p.y).toFixed(1)}` : ""));
+  const dots = points.filter((_, i) => isDrawn(i) && (points.length <= 20 || !(isJoined(i) || isJoined(i + 1))));
   return [
     shape("path", { class: "line", d: steps.join("") }),
     ...dots.map((p) => shape("circle", { class: "mark", cx: x(p.x), cy: y(p.y), r: 2.5 })),
@@ -137,7 +140,7 @@ function readings({ slots, series }, { x, band }) {
 /** @type {(plot: Plot, kind: string, width: number) => Element[]} */
 function shapesOf(plot, kind, width) {
   const shown = [...plot.series.keys()].filter((i) => !hidden.has(plot.series[i]));
-  const points = shown.map((i) => plot.slots.flatMap(({ x, points }) => (points[i] ? { x, y: points[i].y } : [])));
+  const points = shown.map((i) => plot.slots.flatMap(({ x, points }) => (points[i] ? { x, ...points[i] } : [])));
   const values = points.flat().map(({ y }) => y);
 
   const vertical = yAxis(values.filter(Number.isFinite), width);
@@ -174,9 +177,13 @@ function draw() {
 /**
  * @param {Result} result
  * @param {string} kind line, bar or "" for no chart
+ * @param {Choice} choice
  */
-export function showChart(result, kind) {
-  const plot = kind ? plotOf(result, kind) : undefined;
+export function showChart(result, kind, choice) {
+  const roles = kind ? rolesOf(result, choice) : undefined;
+  if (roles) showRoles(result.columns, roles);
+
+  const plot = roles && plotOf(result, roles, kind);
   if (plot?.title !== current?.plot.title) hidden.clear();
   current = plot && { plot, kind };
   figure.hidden = !plot;

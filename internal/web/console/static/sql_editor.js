@@ -2,6 +2,16 @@
 import * as cm from "./codemirror.js";
 import { completionSources } from "./sql_complete.js";
 import { dialect } from "./sql_dialect.js";
+import { statementAt, statementsOf } from "./sql_statements.js";
+
+/**
+ * @typedef {object} Target The part of the text that Run sends.
+ * @property {string} query
+ * @property {number} from where it begins
+ * @property {boolean} isSelection
+ * @property {number} number of the statement at the cursor, from 1
+ * @property {number} statements in the text
+ */
 
 const selected = "color-mix(in srgb, var(--accent) 24%, transparent)";
 
@@ -75,7 +85,7 @@ export class Editor {
 
   /**
    * @param {HTMLElement} host
-   * @param {() => void} onChange
+   * @param {() => void} onChange is called when the text or the selection changes
    */
   constructor(host, onChange) {
     const root = host.attachShadow({ mode: "open" });
@@ -90,13 +100,38 @@ export class Editor {
       cm.EditorView.domEventHandlers({ beforeinput: typeOverSelection }),
       cm.placeholder("SELECT … FROM …"),
       cm.EditorView.contentAttributes.of({ "aria-label": "SQL query" }),
-      cm.EditorView.updateListener.of((update) => update.docChanged && onChange()),
+      cm.EditorView.updateListener.of((update) => (update.docChanged || update.selectionSet) && onChange()),
     ];
     this.#view = new cm.EditorView({ root, parent: root, extensions });
   }
 
   get text() {
     return this.#view.state.doc.toString();
+  }
+
+  /**
+   * The selection, or else the statement at the cursor. A text with one statement is sent as it is.
+   * @returns {Target}
+   */
+  get target() {
+    const { text } = this;
+    const selection = this.#view.state.selection.main;
+    const statements = statementsOf(text);
+    const index = statementAt(text, statements, selection.from);
+    const isSelection = text.slice(selection.from, selection.to).trim() !== "";
+
+    const atCursor = statements.length > 1 ? statements[index] : { from: 0, to: text.length };
+    const { from, to } = isSelection ? selection : atCursor;
+    return { query: text.slice(from, to), from, isSelection, number: index + 1, statements: statements.length };
+  }
+
+  /**
+   * Puts the cursor into a statement, if the text has it.
+   * @param {number} number from 1
+   */
+  goToStatement(number) {
+    const statement = statementsOf(this.text)[number - 1];
+    if (statement) this.#view.dispatch({ selection: { anchor: statement.from + 1 }, scrollIntoView: true });
   }
 
   /**
@@ -118,18 +153,23 @@ export class Editor {
   }
 
   /**
-   * Underlines the word at a place, and returns a function that moves the cursor there.
-   * @param {number} offset in code points
+   * Underlines the word at a place, and returns its line and column with a function that moves the cursor there.
+   * @param {Target} target
+   * @param {number} offset in its query, in code points
    * @param {string} message
    */
-  markError(offset, message) {
-    const from = [...this.text].slice(0, offset).join("").length;
-    const word = this.text.slice(from).match(/^("[^"]*"|'[^']*'|[\p{L}\p{N}_]+|\S)/u)?.[0] ?? "";
+  markError(target, offset, message) {
+    const from = target.from + [...target.query].slice(0, offset).join("").length;
+    const word = target.query.slice(from - target.from).match(/^("[^"]*"|'[^']*'|[\p{L}\p{N}_]+|\S)/u)?.[0] ?? "";
     this.#view.dispatch(cm.setDiagnostics(this.#view.state, [{ from, to: from + word.length, severity: "error", message }]));
-    return () => {
+
+    const line = this.#view.state.doc.lineAt(from);
+    const column = [...line.text.slice(0, from - line.from)].length + 1;
+    const go = () => {
       this.#view.dispatch({ selection: { anchor: Math.min(from, this.text.length) }, scrollIntoView: true });
       this.#view.focus();
     };
+    return { line: line.number, column, go };
   }
 
   clearError() {

@@ -1,6 +1,7 @@
 // Shows the rows of a result.
 import { count, element, find, patch, visible } from "./dom.js";
 
+/** @import {Order} from "./sql_sort.js" */
 /**
  * @typedef {{name: string, type: string}} Column
  * @typedef {{columns: Column[], rows: unknown[][], truncated: boolean, warnings?: string[], elapsed_ms: number}} Result
@@ -18,6 +19,12 @@ export const isNumber = ({ type }) => /^(U?(TINYINT|SMALLINT|INTEGER|BIGINT|HUGE
 
 /** @param {Column} column */
 export const isTime = ({ type }) => /^(DATE|TIMESTAMP[\w ]*)$/.test(type);
+
+/**
+ * Reports whether a result is that of EXPLAIN, whose second column is a drawing.
+ * @param {Result} result
+ */
+export const isPlan = ({ columns }) => columns.map(({ name }) => name).join() === "explain_key,explain_value";
 
 /**
  * Large integers and decimals arrive as strings, and stay exact.
@@ -46,31 +53,53 @@ function cellOf(value, column) {
   return element("td", alignment, content);
 }
 
-/** @param {Column} column */
-function headingOf(column) {
+/**
+ * @param {Column} column
+ * @param {number} index
+ * @param {Order | undefined} order
+ */
+function headingOf(column, index, order) {
   const type = visible(column.type.replace(/ WITH TIME ZONE$/, " (UTC)"));
-  const heading = element("th", isNumber(column) ? "n" : "", visible(column.name), element("small", "", type));
+  const sorter = element("button", "link", element("span", "", visible(column.name)), element("small", "", type));
+  const heading = element("th", isNumber(column) ? "n" : "", sorter);
   heading.title = type;
+  if (order?.column === index) heading.ariaSort = order.descending ? "descending" : "ascending";
   return heading;
+}
+
+/**
+ * Shows each plan whole, below its name.
+ * @param {Result} result
+ */
+function showPlans({ rows }) {
+  const plans = rows.map(([name, drawing]) => {
+    const cell = element("td", "plan", element("b", "", visible(String(name))), element("pre", "", visible(String(drawing))));
+    return element("tr", "", cell);
+  });
+  patch(find("table", HTMLElement, grid), element("table", "", element("tbody", "", ...plans)));
+  more.hidden = true;
 }
 
 /**
  * Keeps the scroll position, and the selection in cells that have not changed.
  * @param {Result} result
+ * @param {Order} [order] which the rows have
  */
-export function showGrid(result) {
+export function showGrid(result, order) {
+  grid.hidden = false;
+  if (isPlan(result)) return showPlans(result);
+
   const { columns, rows } = result;
   const shown = rows.slice(0, pages * Math.ceil(cellsPerPage / Math.max(10, columns.length)));
-  const head = element("thead", "", element("tr", "", ...columns.map(headingOf)));
+  const head = element("thead", "", element("tr", "", ...columns.map((column, i) => headingOf(column, i, order))));
   const body = element("tbody", "", ...shown.map((row) => element("tr", "", ...row.map((value, i) => cellOf(value, columns[i])))));
   patch(find("table", HTMLElement, grid), element("table", "", head, body));
-  grid.hidden = false;
 
   more.hidden = shown.length === rows.length;
   more.textContent = `Show more (${count(shown.length)} of ${count(rows.length)} rows)`;
   more.onclick = () => {
     pages++;
-    showGrid(result);
+    showGrid(result, order);
   };
 }
 
@@ -78,4 +107,17 @@ export function showGrid(result) {
 export function rewindGrid() {
   pages = 1;
   grid.scrollTo(0, 0);
+}
+
+/**
+ * Calls a listener with the index of each heading that the user selects.
+ * @param {(column: number) => void} listener
+ */
+export function onHeading(listener) {
+  grid.onclick = ({ target }) => {
+    const heading = target instanceof Element && target.closest("th");
+    if (!heading) return;
+    listener(heading.cellIndex);
+    grid.scrollTop = 0;
+  };
 }

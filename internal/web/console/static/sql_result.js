@@ -3,10 +3,12 @@ import { explain } from "./api.js";
 import { count, element, find, patch, visible } from "./dom.js";
 import { save } from "./export.js";
 import { showChart } from "./sql_chart.js";
-import { rewindGrid, showGrid } from "./sql_grid.js";
+import { isPlan, onHeading, rewindGrid, showGrid } from "./sql_grid.js";
 import { maxRows } from "./sql_runner.js";
+import { sortedRows } from "./sql_sort.js";
 
 /** @import {Result} from "./sql_grid.js" */
+/** @import {Choice} from "./sql_roles.js" */
 
 const card = find("#result", HTMLElement);
 const warnings = find("#warnings", HTMLElement);
@@ -14,17 +16,50 @@ const downloadNotes = find("#download-notes", HTMLElement);
 
 /** @type {Result | undefined} */
 let shown;
+/** @type {import("./sql_sort.js").Order | undefined} */
+let order;
 export let chartKind = "";
+/** @type {Choice} */
+export let chartColumns = {};
 
 /** @param {string} text */
 export const sentence = (text) => visible(text.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1)));
 
-/** @param {string} kind line, bar or "" */
-export function chooseChart(kind) {
+/**
+ * @param {string} kind line, bar or ""
+ * @param {Choice} columns
+ */
+export function chooseChart(kind, columns) {
   chartKind = kind;
+  chartColumns = columns;
   for (const choice of document.querySelectorAll("#chart-kind button")) choice.ariaPressed = `${choice.getAttribute("value") === kind}`;
-  if (shown) showChart(shown, kind);
+  showRows();
 }
+
+/** Shows the rows in the chosen order, which is also that of a chart's categories. */
+function showRows() {
+  if (!shown) return;
+  const result = order ? { ...shown, rows: sortedRows(shown, order) } : shown;
+  showGrid(result, order);
+  showChart(result, isPlan(result) ? "" : chartKind, chartColumns);
+
+  const caveat = `Only these ${count(result.rows.length)} rows are sorted, and the result has more. To sort them all, add ORDER BY to the query.`;
+  const note = find("#sort-note", HTMLElement);
+  const text = order && result.truncated ? caveat : "";
+  if (note.textContent !== text) note.textContent = text;
+}
+
+/**
+ * Sorts by a column upwards, then downwards, and then not at all.
+ * @param {number} column
+ */
+function sortBy(column) {
+  if (order?.column !== column) order = { column, descending: false };
+  else order = order.descending ? undefined : { column, descending: true };
+  showRows();
+}
+
+onHeading(sortBy);
 
 /**
  * @param {Result} result
@@ -32,6 +67,8 @@ export function chooseChart(kind) {
  */
 export function showResult(result, isRefresh) {
   const { rows, truncated, elapsed_ms: ms } = result;
+  const keepsOrder = isRefresh && order && result.columns[order.column]?.name === shown?.columns[order.column].name;
+  if (!keepsOrder) order = undefined;
   shown = result;
   card.hidden = false;
   find("header", HTMLElement, card).hidden = false;
@@ -51,8 +88,7 @@ export function showResult(result, isRefresh) {
     downloadNotes.textContent = "";
     rewindGrid();
   }
-  showGrid(result);
-  showChart(result, chartKind);
+  showRows();
 }
 
 /** Hides a result that could be taken for that of another query. */

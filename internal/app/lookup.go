@@ -23,7 +23,7 @@ func (p *parts) newKeyFinder() *lookup.Finder {
 	}
 	d := lookup.Dependencies{
 		Namespace: p.cfg.Namespace, Topics: p.store.Topics, Redis: p.localStore, Dictionaries: p.dictionaries,
-		Committing: p.kafka.transactions.Committing, LogsWhole: p.logsWhole, Observer: p.metrics.Lookups,
+		Committing: p.kafka.transactions.CommittingProducers, LogsWhole: p.logsWhole, Observer: p.metrics.Lookups,
 	}
 	if p.replicas != nil {
 		d.Replicas = p.replicas

@@ -49,7 +49,7 @@ func sqlSettings() []setting {
 			check: between(0, 1<<50), doc: "How much one query may put there. 0 turns spilling off."},
 		{name: sqlConcurrentName, def: "4", field: func(c *Config) any { return &c.SQL.MaxConcurrent }, check: between(1, 256),
 			doc: "Queries that a broker runs at a time, of which one user gets all but one. The " +
-				" default is lower if `korvet.memory-budget` is below 1GB."},
+				"default is lower if `korvet.memory-budget` is below 1GB."},
 	}
 }
 

@@ -2,6 +2,7 @@ package txncoord
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -24,12 +25,33 @@ func ReadOpen(
 func CommittingTopics(
 	ctx context.Context, client rueidis.Client, namespace string, timeout time.Duration,
 ) (topics []uuid.UUID, _ error) {
-	// A decided transaction is due at the time 0.
-	decided, err := newStore(client, Settings{Namespace: namespace, RedisTimeout: timeout}).readDue(ctx, 0)
+	decided, err := newStore(client, Settings{Namespace: namespace, RedisTimeout: timeout}).readDecided(ctx)
 	for _, state := range decided {
 		topics = slices.AppendSeq(topics, maps.Keys(state.Participants.Partitions))
 	}
 	return topics, err
+}
+
+// CommittingProducers returns the ids of the producers, on any coordinator, whose commit is decided but may still lack
+// markers. EndTxn responds at that point, so a reader that must see every acknowledged commit waits for these.
+func (c *Coordinator) CommittingProducers(ctx context.Context) (map[int64]bool, error) {
+	decided, err := c.store.readDecided(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read decided transactions: %w", err)
+	}
+
+	producers := map[int64]bool{}
+	for _, state := range decided {
+		if state.Phase == txn.PrepareCommit {
+			producers[state.Marker.Producer.ID] = true
+		}
+	}
+	return producers, nil
+}
+
+// readDecided relies on decided transactions being due at the time 0.
+func (s *store) readDecided(ctx context.Context) (map[string]txn.State, error) {
+	return s.readDue(ctx, 0)
 }
 
 // readDue returns the open transactions that are due up to a time.

@@ -89,7 +89,9 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	if err != nil {
 		return nil, err
 	}
-	if needsClient := !op.lookup && !op.takesEvents; needsClient {
+
+	needsClient := !op.lookup && !op.takesEvents
+	if needsClient {
 		q.kafka, err = q.Client(security.CallerFrom(ctx), clientOptions()...)
 		if err != nil {
 			return nil, err

@@ -72,6 +72,7 @@ func TestQueriesHaveTheCallersRightsOnEveryStore(t *testing.T) {
 			}
 			analyst.expect(postQuery("FROM visible"), 403, "User:analyst")
 			admin.expect(postQuery("DELETE FROM korvet.trips"), 400, "only queries")
+			admin.expect(postQuery("SELECT ['a']::ENUM('a')[]"), 400, "ENUM inside another type")
 
 			admin.expect(`PATCH /topics/trips {"configs":{"remote.storage.iceberg.target.lag.ms":"1000"}}`, 200)
 			analyst.await(postQuery("SELECT count(*) FROM korvet.trips"), `[["3"]]`)

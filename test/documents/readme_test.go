@@ -103,6 +103,9 @@ func TestFirstQueries(t *testing.T) {
 			t.Errorf("%s%v: %s", script, err, out)
 		}
 	}
+
+	overHTTP := regexp.MustCompile(`(?m)^curl .*/topics/trips/records .*\n.*`).FindString(read(t, readme))
+	checkOutputs(t, run, []typed{{overHTTP, `"rows":[["4"]]`}})
 }
 
 func TestLoadingAFile(t *testing.T) {

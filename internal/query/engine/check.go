@@ -75,6 +75,8 @@ func (o *outline) check() error {
 	switch {
 	case strings.EqualFold(o.ErrorType, parserError):
 		return &exception{Type: parserError, Message: o.ErrorMessage, Position: o.Position}
+	case strings.EqualFold(o.ErrorType, "serialization"):
+		return failure(Invalid, "the query cannot be checked, as happens with an ENUM inside another type: %s", o.ErrorMessage)
 	case o.ErrorType != "":
 		return failure(Invalid, "only queries can run here: SELECT, DESCRIBE, SHOW, SUMMARIZE, EXPLAIN, and PIVOT with an IN list. "+
 			"For other statements, use korvet sql on a machine with DuckDB")

@@ -47,7 +47,8 @@ func (p *pool) acquire(caller security.Caller, g grant) (*session, error) {
 	s := p.takeIdle(caller)
 	if s == nil {
 		var err error
-		if s, err = p.start(caller); err != nil {
+		s, err = p.start(caller)
+		if err != nil {
 			return nil, err
 		}
 	}

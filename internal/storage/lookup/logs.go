@@ -99,7 +99,7 @@ func (x *index) fitToTable(log *partitionLog) error {
 		tableEpochs = v.state.Epochs[log.number]
 		log.start = v.state.Starts[log.number]
 	}
-	log.from, log.stable, log.end = tableEnd, tableEnd, tableEnd
+	log.endAt(tableEnd)
 
 	status := log.status
 	if !status.Exists || status.TopicID != (partition.Ref{ID: x.topic.ID}).TopicID() { // It has had no leader yet.
@@ -117,11 +117,11 @@ func (x *index) fitToTable(log *partitionLog) error {
 	}
 
 	log.start = max(log.start, status.LogStart)
-	log.from = max(tableEnd, status.LogStart)
+	from := max(tableEnd, status.LogStart)
 	if !x.topic.Config.RemoteStorage { // If it had a table, the older records were deleted with that.
-		log.from = max(log.from, status.LocalStart)
+		from = max(from, status.LocalStart)
 	}
-	log.stable, log.end = log.from, log.from
+	log.endAt(from)
 	if err := checkLocal(status, log.from); err != nil || logEnd <= log.from {
 		return err
 	}
@@ -133,6 +133,13 @@ func (x *index) fitToTable(log *partitionLog) error {
 	log.stable = max(log.from, stable)
 	log.end = logEnd
 	return nil
+}
+
+// endAt leaves no records in Redis to be searched.
+func (log *partitionLog) endAt(offset int64) {
+	log.from = offset
+	log.stable = offset
+	log.end = offset
 }
 
 // checkLocal fails unless Redis has every record from an offset on.

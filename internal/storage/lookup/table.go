@@ -214,7 +214,8 @@ func (t *tableIndex) set(opened map[string]*tableFile) {
 	for _, file := range opened {
 		t.files[file.Partition] = append(t.files[file.Partition], file)
 		t.bytes += file.bytes()
-		if needed := file.directoryBytes(); file.directory == nil {
+		if file.directory == nil {
+			needed := file.directoryBytes()
 			t.smallestUnindexed = min(cmp.Or(t.smallestUnindexed, needed), needed)
 		}
 	}

@@ -42,10 +42,11 @@ func (e entries) Tables() []metadata.Table { return e }
 
 // fixture is a catalog over a remote tier in a local directory.
 type fixture struct {
-	t    testing.TB
-	tier *remote.Tier
-	list entries
-	url  string
+	catalog *Catalog
+	t       testing.TB
+	tier    *remote.Tier
+	list    entries
+	url     string
 }
 
 // newFixture returns a catalog with an empty table for each topic, named as the remote tier names them.
@@ -80,6 +81,7 @@ func newFixture(t testing.TB, s Settings, topics ...string) *fixture {
 
 	tier := func() *remote.Tier { return w.tier }
 	catalog := New(s, tier, slog.New(slog.DiscardHandler))
+	w.catalog = catalog
 	served := http.StripPrefix("/remote", catalog.Remote(tablefiles.New(tablefiles.Settings{
 		Tier: tier, Now: time.Now, Admit: func(*http.Request) error { return nil },
 		Login: func(security.Principal) (tablefiles.Login, error) { return tablefiles.Login{}, nil },

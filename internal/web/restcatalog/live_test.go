@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -67,6 +68,33 @@ func TestTheLiveNamespaceHasEachTableReadOnly(t *testing.T) {
 		got := w.send(c.method, c.path, body)
 		if loads := views.loads.Swap(0); got.status != c.status || !strings.Contains(got.body, c.contains) || loads != c.loads {
 			t.Errorf("%+v: got %d after %d loads: %.300s", c, got.status, loads, got.body)
+		}
+	}
+}
+
+func TestAQueryGetsTheViewsThatWerePinnedForIt(t *testing.T) {
+	t.Parallel()
+	views := &fixedViews{}
+	w := newFixture(t, Settings{Live: func() LiveTables { return views }}, "orders", "payments", "refunds")
+	pinned, err := w.catalog.PinLive(t.Context(), []string{"Orders", "payments", "a_with_clause"})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, c := range []struct {
+		ctx        context.Context
+		path, want string
+	}{
+		{pinned, "korvet_live/tables/orders", "pinned-orders"},
+		{pinned, "korvet_live/tables/payments", "pinned-payments"},
+		{pinned, "korvet_live/tables/refunds", "view-of-refunds"},
+		{pinned, "korvet/tables/orders", "v1.metadata.json"},
+		{t.Context(), "korvet_live/tables/orders", "view-of-orders"},
+	} {
+		response := httptest.NewRecorder()
+		w.catalog.ServeHTTP(response, httptest.NewRequestWithContext(c.ctx, http.MethodGet, "/v1/namespaces/"+c.path, nil))
+		if got := response.Body.String(); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %.300s, want %s", c.path, got, c.want)
 		}
 	}
 }

@@ -15,7 +15,8 @@ import (
 type size int
 
 const (
-	// small has one slot. It does not spill, since a query is faster with more memory than with a disk.
+	// small has one slot, and borrows the memory of unused ones. It does not spill, since a query is faster with more
+	// memory than with a disk.
 	small size = iota
 	// large has several slots, and spills.
 	large
@@ -54,6 +55,8 @@ type grant struct {
 	size size
 	// memoryBytes is the process's part of the memory. The process may exceed it while others leave theirs unused.
 	memoryBytes int64
+	// borrowedBytes belongs to slots that nobody uses at present. If their queries need it, this attempt runs out.
+	borrowedBytes int64
 	// bufferBytes is DuckDB's own limit, which covers its operators and its cache of files, but not all of its memory.
 	bufferBytes int64
 	spillBytes  int64 // set by the pool, since it depends on the process's folder
@@ -67,14 +70,23 @@ type grant struct {
 func (s *Settings) grant(size size, slots int) grant {
 	available := s.availableMemory()
 	g := grant{size: size, memoryBytes: available / int64(s.Concurrent) * int64(slots)}
-	g.bufferBytes = max((g.memoryBytes-processBytes)/5*4, minBufferBytes)
+	g.bufferBytes = bufferWithin(g.memoryBytes)
 	g.threads = min(runtime.GOMAXPROCS(0), max(int(s.MemoryBytes/bytesPerThread), 1))
 
 	g.sortsInSmallPieces = size >= large
 	if size == whole {
-		g.bufferBytes = max(available/5*4, minBufferBytes)
+		g.bufferBytes = bufferWithin(available)
 		g.threads = 1
 	}
+	return g
+}
+
+func bufferWithin(memoryBytes int64) int64 { return max((memoryBytes-processBytes)/5*4, minBufferBytes) }
+
+// borrow enlarges the cache of files, which one slot's memory cannot hold for a table of some million rows.
+func (g grant) borrow(bytes int64) grant {
+	g.borrowedBytes = bytes
+	g.bufferBytes = bufferWithin(g.memoryBytes + bytes)
 	return g
 }
 

@@ -223,3 +223,19 @@ func TestAQueryEndsWithItsClientItsProcessOrTheBroker(t *testing.T) {
 		}
 	}
 }
+
+func TestASmallQueryBorrowsOnlyUnusedMemory(t *testing.T) {
+	e := newEngine(t, withDefaultMemory)
+	limitOf := func(user string) string {
+		table, _ := run(as(t, user), e, "SELECT current_setting('memory_limit')")
+		return fmt.Sprintf("%s", table.Rows)
+	}
+
+	// Three slots, two slots and one slot have these limits. Each user leaves an idle process behind.
+	const three, two, one = `[["288.0 MiB"]]`, `[["185.5 MiB"]]`, `[["83.1 MiB"]]`
+	for _, c := range [][2]string{{"a", three}, {"a", three}, {"b", two}, {"a", two}, {"c", one}, {"d", one}, {"a", one}} {
+		if got := limitOf(c[0]); got != c[1] {
+			t.Errorf("user %s has the limit %s, want %s", c[0], got, c[1])
+		}
+	}
+}

@@ -53,11 +53,26 @@ func (p *pool) acquire(caller security.Caller, g grant) (*session, error) {
 		}
 	}
 
+	if g.size == small {
+		g = p.withSpareMemory(s, g)
+	}
 	if g.size >= large && s.folder != nil {
 		g.spillBytes = max(min(p.settings.SpillBytes, p.settings.SpareDisk()), 0)
 	}
 	s.grant = g
 	return s, nil
+}
+
+// withSpareMemory adds to a session's small grant the memory that no other session has a claim to, less one slot's for
+// the next caller. It needs the lock.
+func (p *pool) withSpareMemory(s *session, g grant) grant {
+	spare := p.settings.availableMemory() - 2*g.memoryBytes
+	for _, other := range p.sessions {
+		if other != s {
+			spare -= other.grant.memoryBytes
+		}
+	}
+	return g.borrow(max(spare, 0))
 }
 
 // takeIdle returns the caller's session with the freshest cache, or nil. It needs the lock.
@@ -93,7 +108,11 @@ func (p *pool) start(caller security.Caller) (*session, error) {
 
 // release ends a query's use of its session.
 func (p *pool) release(s *session) {
-	isReusable := s.shrink(p.settings.grant(small, 1))
+	p.mu.Lock()
+	idle := p.withSpareMemory(s, p.settings.grant(small, 1))
+	p.mu.Unlock()
+
+	isReusable := s.shrink(idle)
 	lifeLeft := maxAge - time.Since(s.started)
 
 	p.mu.Lock()
@@ -105,6 +124,7 @@ func (p *pool) release(s *session) {
 
 	p.remove(s)
 	p.sessions = append(p.sessions, s)
+	s.grant = idle
 	s.idle = time.AfterFunc(min(maxIdle, lifeLeft), func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()

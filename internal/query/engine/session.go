@@ -24,7 +24,7 @@ type session struct {
 	applied grant  // what DuckDB has been told
 
 	// These are written under the pool's lock.
-	grant grant       // of the current or last query
+	grant grant       // of the current query, or what it may keep while it is idle
 	idle  *time.Timer // nil while a query runs
 }
 
@@ -132,8 +132,10 @@ func (s *session) shrink(g grant) bool {
 	if !s.isRunning() || s.apply(g) != nil {
 		return false
 	}
+
+	limit := max(g.memoryBytes+g.borrowedBytes, g.bufferBytes+processBytes)
 	hasSpilledRows := s.folder != nil && s.folder.Bytes() > 0
-	return !hasSpilledRows && confine.Memory(s.process.Pid) <= max(g.memoryBytes, g.bufferBytes+processBytes)
+	return !hasSpilledRows && confine.Memory(s.process.Pid) <= limit
 }
 
 // attach begins a query. Its transaction loads each table once, however often the query is bound.

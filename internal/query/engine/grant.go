@@ -81,7 +81,9 @@ func (s *Settings) grant(size size, slots int) grant {
 	return g
 }
 
-func bufferWithin(memoryBytes int64) int64 { return max((memoryBytes-processBytes)/5*4, minBufferBytes) }
+func bufferWithin(memoryBytes int64) int64 {
+	return max((memoryBytes-processBytes)/5*4, minBufferBytes)
+}
 
 // borrow enlarges the cache of files, which one slot's memory cannot hold for a table of some million rows.
 func (g grant) borrow(bytes int64) grant {

@@ -92,5 +92,6 @@ func startWithDuckDB(t *testing.T) *harness.Broker {
 	}
 	dir := t.TempDir()
 	t.Setenv("KORVET_REDIS_DATA_DIR", dir)
-	return harness.Start(t, harness.Options{Own: true, DataDir: dir})
+	args := []string{"--korvet.sql.duckdb-dir=" + harness.InstalledDuckDB(t)}
+	return harness.Start(t, harness.Options{Own: true, DataDir: dir, Args: args})
 }

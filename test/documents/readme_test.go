@@ -105,7 +105,7 @@ func TestFirstQueries(t *testing.T) {
 	}
 
 	overHTTP := regexp.MustCompile(`(?m)^curl .*/topics/trips/records .*\n.*`).FindString(read(t, readme))
-	checkOutputs(t, run, []typed{{overHTTP, `"rows":[["4"]]`}})
+	checkOutputs(t, run, []typed{{overHTTP, `"rows":[[4.0]]`}})
 }
 
 func TestLoadingAFile(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // MaxQueryBytes bounds the text of a query.
@@ -56,7 +58,7 @@ func outlineStatement(query string) string {
 		`Tables: list_distinct(list_zip(tree->>'$..schema_name', tree->>'$..table_name').apply(lambda t: [t[1], t[2]])), ` +
 		`TableFunctions: list_distinct(tree->>'$..function.function_name'), ` +
 		`Functions: list_distinct(tree->>'$..function_name')}) ` +
-		`FROM (SELECT json_serialize_sql(` + asData(query) + `, skip_null := true) AS tree);`
+		`FROM (SELECT json_serialize_sql(` + sqltext.Data(query) + `, skip_null := true) AS tree);`
 }
 
 // checkQuery accepts one query that reads nothing but the catalog's tables.

@@ -71,7 +71,7 @@ func (x *execution) loadTable(t tableName, deadline time.Time) (isLoaded bool, _
 		return false, nil
 	}
 
-	_, err := x.session.exchange("FROM (DESCRIBE FROM query("+asData("FROM "+t.String())+")) LIMIT 0;", maxAnswerBytes)
+	_, err := x.session.exchange("FROM (DESCRIBE FROM query("+sqltext.Data("FROM "+t.String())+")) LIMIT 0;", maxAnswerBytes)
 	if _, isRefused := errors.AsType[*exception](err); isRefused {
 		return false, nil
 	}

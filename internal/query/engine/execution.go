@@ -90,7 +90,7 @@ func (x *execution) describe() ([]result.Column, error) {
 
 	// The error points at the call of query(). Planning the text alone gives the place within it.
 	positions, _ := ask[string](x.session.shell,
-		"SELECT json_array(json_serialize_plan("+asData(x.statement.sql)+")->>'position');")
+		"SELECT json_array(json_serialize_plan("+sqltext.Data(x.statement.sql)+")->>'position');")
 	thrown.Position = strings.Join(positions, "")
 	return nil, thrown
 }

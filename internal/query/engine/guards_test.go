@@ -108,7 +108,7 @@ func TestEachGuardAloneKeepsAQueryInside(t *testing.T) {
 						statement = ""
 					}
 				case "lock":
-					statement = "FROM query(" + asData(query) + ")"
+					statement = "FROM query(" + sqltext.Data(query) + ")"
 				}
 
 				rows, err := s.exchange(statement+";", maxAnswerBytes)

@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/query/sqltype"
 )
 
 // heldResult is an output that the caller gets only when it is complete.
@@ -49,7 +50,7 @@ func (x *execution) fetchRows(columns []result.Column) (*result.Table, error) {
 	// One more row than the limit shows whether the result is complete.
 	maxRows := x.job.MaxRows
 	query := fmt.Sprintf("SELECT json_array(%s) FROM (FROM %s LIMIT %d)",
-		convertAll(columns, sqlType.toJSON), x.statement.source(), maxRows+1)
+		convertAll(columns, sqltype.Type.ToJSON), x.statement.source(), maxRows+1)
 	rows, err := x.session.exchange(printStatement(query), x.settings.MaxBytes)
 	if err != nil && !errors.Is(err, errTooLarge) {
 		return nil, err
@@ -64,10 +65,10 @@ func (x *execution) fetchRows(columns []result.Column) (*result.Table, error) {
 }
 
 // convertAll returns a list of expressions, one for each column.
-func convertAll(columns []result.Column, convert func(t sqlType, value string) string) string {
+func convertAll(columns []result.Column, convert func(t sqltype.Type, value string) string) string {
 	values := make([]string, len(columns))
 	for i, column := range columns {
-		values[i] = convert(parseType(column.Type), fmt.Sprintf("#%d", i+1))
+		values[i] = convert(sqltype.Parse(column.Type), fmt.Sprintf("#%d", i+1))
 	}
 	return strings.Join(values, ", ")
 }

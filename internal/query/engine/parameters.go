@@ -10,6 +10,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 const (
@@ -80,7 +82,7 @@ func parameterExpression(value any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return asData(text) + "::" + t.String(), nil
+	return sqltext.Data(text) + "::" + t.String(), nil
 }
 
 // listExpression passes the elements as strings in one JSON text, which DuckDB reads much faster than a list in SQL.
@@ -102,7 +104,7 @@ func listExpression(list []any) (string, error) {
 		return "[" + strings.TrimSuffix(strings.Repeat("NULL,", len(list)), ",") + "]", nil
 	}
 	encoded, err := json.Marshal(texts)
-	return fmt.Sprintf("%s::JSON::VARCHAR[]::%s[]", asData(string(encoded)), t), err
+	return fmt.Sprintf("%s::JSON::VARCHAR[]::%s[]", sqltext.Data(string(encoded)), t), err
 }
 
 // parameterType is the narrowest type for some values. For one value it is the type of the same constant in SQL.

@@ -94,8 +94,8 @@ func loadStatements(duckdb install.Installation, spillPath string) string {
 	return "SET errors_as_json = true; SET enable_logging = false; SET pin_threads = 'off'; SET TimeZone = 'UTC'; " +
 		"SET allow_persistent_secrets = false; SET allow_community_extensions = false; " +
 		"SET autoinstall_known_extensions = false; SET autoload_known_extensions = false; " +
-		"SET extension_directory = " + asData(duckdb.Extensions) + "; LOAD avro; LOAD httpfs; LOAD iceberg; " +
-		"SET temp_directory = " + asData(spillPath) + "; SET temp_file_encryption = true; " + cacheStatements +
+		"SET extension_directory = " + sqltext.Data(duckdb.Extensions) + "; LOAD avro; LOAD httpfs; LOAD iceberg; " +
+		"SET temp_directory = " + sqltext.Data(spillPath) + "; SET temp_file_encryption = true; " + cacheStatements +
 		`ATTACH ':memory:' AS "no tables"; USE "no tables"; DETACH memory; ` // "memory" may be the cluster's namespace.
 }
 

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,10 +31,6 @@ type shell struct {
 	exited chan struct{}
 	exit   error // set before exited is closed
 }
-
-// asData returns an expression for a text. The shell reads commands from its input, so users' text never appears there
-// as it is.
-func asData(text string) string { return "decode(unhex('" + hex.EncodeToString([]byte(text)) + "'))" }
 
 // outputPath is the shell's standard output.
 const outputPath = "/dev/stdout"

@@ -83,7 +83,7 @@ func (s *statement) bind(parameters map[string]string) error {
 }
 
 // source returns the query as a table function, which accepts nothing but one SELECT.
-func (s *statement) source() string { return "query(" + asData(s.sql) + ")" }
+func (s *statement) source() string { return "query(" + sqltext.Data(s.sql) + ")" }
 
 // setVariables returns the statements that set the variables, and those that make DuckDB forget them.
 func (s *statement) setVariables() (set, reset string) {

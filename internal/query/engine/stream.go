@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
+	"github.com/korvet-io/korvet/internal/query/sqltype"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -53,7 +54,7 @@ func (s *stream) fetch(x *execution, columns []result.Column) error {
 		return x.session.copyOutput(parquetStatement(x.statement, columns), s)
 	}
 	s.header = result.CSVHeader(columns)
-	query := "SELECT " + convertAll(columns, sqlType.toText) + " FROM " + x.statement.source()
+	query := "SELECT " + convertAll(columns, sqltype.Type.ToText) + " FROM " + x.statement.source()
 	return x.session.copyOutput(copyStatement(query, "FORMAT csv, HEADER false"), s)
 }
 
@@ -98,5 +99,5 @@ func parquetStatement(s *statement, columns []result.Column) string {
 
 	// Names and types have the caller's text, so they too reach the shell as data.
 	query := "SELECT " + strings.Join(values, ", ") + " FROM " + s.source()
-	return copyStatement("FROM query("+asData(query)+")", "FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE_BYTES '16MB'")
+	return copyStatement("FROM query("+sqltext.Data(query)+")", "FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE_BYTES '16MB'")
 }

@@ -1,6 +1,7 @@
 package sqltext
 
 import (
+	"encoding/hex"
 	"regexp"
 	"strings"
 )
@@ -9,6 +10,12 @@ var plainName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
 // Literal returns text as a string constant.
 func Literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
+// Data returns an expression for a text, which it holds only as hex digits. DuckDB's shell reads commands from its
+// input, so users' text must never appear there as it is.
+func Data(text string) string {
+	return "system.decode(system.unhex('" + hex.EncodeToString([]byte(text)) + "'))"
+}
 
 // Identifier returns a name in double quotes.
 func Identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -1,4 +1,4 @@
-package engine
+package sqltype
 
 import (
 	"reflect"
@@ -17,12 +17,12 @@ func FuzzTypesGiveOneExpression(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if expression := parseType(text).toJSON("#1"); strings.ContainsAny(expression, ";\r\n") {
+		if expression := Parse(text).ToJSON("#1"); strings.ContainsAny(expression, ";\r\n") {
 			t.Errorf("the expression is %s", expression)
 		}
 
-		got := parseType("STRUCT(" + sqltext.Identifier(text) + " ENUM(" + sqltext.Literal(text) + "))")
-		want := sqlType{name: "STRUCT", children: []sqlType{{name: "ENUM", field: text}}}
+		got := Parse("STRUCT(" + sqltext.Identifier(text) + " ENUM(" + sqltext.Literal(text) + "))")
+		want := Type{Name: "STRUCT", Children: []Type{{Name: "ENUM", Field: text}}}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("as a field's name: %+v", got)
 		}

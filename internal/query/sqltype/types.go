@@ -1,4 +1,5 @@
-package engine
+// Package sqltype reads the names of DuckDB's types, and writes the expressions that turn their values into JSON.
+package sqltype
 
 import (
 	"regexp"
@@ -8,11 +9,11 @@ import (
 // maxTypeDepth bounds the nesting of a type whose values become nested JSON. Deeper values become text.
 const maxTypeDepth = 32
 
-// sqlType is the type of a column or of a part of it.
-type sqlType struct {
-	name     string    // such as BIGINT, LIST, MAP or STRUCT, without parameters
-	field    string    // its name in a struct, if it has one
-	children []sqlType // a list's element, a map's key and value, or a struct's fields
+// Type is the type of a column or of a part of it.
+type Type struct {
+	Name     string // such as BIGINT, LIST, MAP or STRUCT, without parameters
+	Field    string // its name in a struct, if it has one
+	Children []Type // a list's element, a map's key and value, or a struct's fields
 }
 
 var (
@@ -22,19 +23,19 @@ var (
 	listSuffix = regexp.MustCompile(`^\[\d*\]`)
 )
 
-// parseType reads a type as DESCRIBE prints it. It returns VARCHAR for what it does not understand, since every value
+// Parse reads a type as DESCRIBE prints it. It returns VARCHAR for what it does not understand, since every value
 // can be cast to that.
-func parseType(text string) sqlType {
+func Parse(text string) Type {
 	p := typeParser{rest: text}
 	t := p.readType(0)
 	if p.failed || p.rest != "" || t.depth() > maxTypeDepth {
-		return sqlType{name: "VARCHAR"}
+		return Type{Name: "VARCHAR"}
 	}
 	return t
 }
 
-func (t sqlType) depth() (deepest int) {
-	for _, child := range t.children {
+func (t Type) depth() (deepest int) {
+	for _, child := range t.Children {
 		deepest = max(deepest, child.depth()+1)
 	}
 	return deepest
@@ -58,28 +59,28 @@ func (p *typeParser) skip(text string) (found bool) {
 	return found
 }
 
-func (p *typeParser) readType(depth int) sqlType {
-	t := sqlType{name: p.take(typeName)}
+func (p *typeParser) readType(depth int) Type {
+	t := Type{Name: p.take(typeName)}
 	switch {
-	case t.name == "" || depth > maxTypeDepth:
+	case t.Name == "" || depth > maxTypeDepth:
 		p.failed = true
-	case t.name == "STRUCT" || t.name == "MAP" || t.name == "UNION":
-		t.children = p.readChildren(depth + 1)
+	case t.Name == "STRUCT" || t.Name == "MAP" || t.Name == "UNION":
+		t.Children = p.readChildren(depth + 1)
 	default:
 		p.take(parameters)
 	}
 
 	for p.take(listSuffix) != "" {
-		t = sqlType{name: "LIST", children: []sqlType{t}}
+		t = Type{Name: "LIST", Children: []Type{t}}
 	}
 	return t
 }
 
-func (p *typeParser) readChildren(depth int) (children []sqlType) {
+func (p *typeParser) readChildren(depth int) (children []Type) {
 	for more := p.skip("("); more && !p.failed; more = p.skip(", ") {
 		field := p.readFieldName()
 		child := p.readType(depth)
-		child.field = field
+		child.Field = field
 		children = append(children, child)
 	}
 

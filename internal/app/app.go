@@ -85,6 +85,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.cancel = cancel
 	b.ports.watchCertificates(background)
 	b.auth.watchKeys(background)
+	b.http.servePostgres(background, b.auth)
 	b.reportDisks(background)
 	b.running.Go(func() { b.followExternalLoads(background) })
 	b.running.Go(func() { b.objectStore.await(background) })

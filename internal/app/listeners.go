@@ -35,6 +35,7 @@ type ports struct {
 	kafka        []kafkaListener // the default listener first; empty in a standalone worker
 	clients      kafkaClients
 	http         net.Listener
+	postgres     net.Listener                 // nil if the port is off
 	certificates map[string]*tlsconfig.Server // by listener name
 }
 
@@ -61,7 +62,11 @@ func (p *ports) open() (err error) {
 	if certificate := p.certificates[web.ListenerName]; certificate != nil {
 		p.http = tls.NewListener(p.http, certificate.Config())
 	}
-	return nil
+
+	if p.cfg.ServesPostgres() {
+		p.postgres, err = listen("korvet.postgres.port", p.cfg.Postgres.Host, p.cfg.Postgres.Port)
+	}
+	return err
 }
 
 // servedListeners is empty for a standalone worker.
@@ -78,6 +83,9 @@ func (p *ports) close() {
 	}
 	if p.http != nil {
 		_ = p.http.Close()
+	}
+	if p.postgres != nil {
+		_ = p.postgres.Close()
 	}
 }
 

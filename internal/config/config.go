@@ -32,6 +32,7 @@ type Config struct {
 	HTTP         HTTP
 	Console      Console
 	SQL          SQL
+	Postgres     Postgres
 	Login        Login
 	Log          Log
 	Metrics      Metrics

@@ -17,7 +17,7 @@ var namesStorage = regexp.MustCompile(`^korvet\.(peer|redis\.|storage\.local\.re
 	`storage\.remote\.(path$|use-data-dir|s3\.|hdfs\.|catalog\.(type|uri|properties|vended)))`)
 
 // namesAddress matches the settings that would open a listener to the network, or send its clients to another broker.
-var namesAddress = regexp.MustCompile(`^korvet\.(http|broker)\.(listeners\[\d+\]\.)?(host|advertised-(host|port))$`)
+var namesAddress = regexp.MustCompile(`^korvet\.(http|broker|postgres)\.(listeners\[\d+\]\.)?(host|advertised-(host|port))$`)
 
 // ephemeralEntries confines the settings to the directory s.Ephemeral, and puts defaults for tests before them. A flag
 // that names other storage is a problem. The environment and a file may be meant for other commands too, so what they

@@ -31,6 +31,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, otherSettings()...)
 	rows = append(rows, consoleSettings()...)
 	rows = append(rows, sqlSettings()...)
+	rows = append(rows, postgresSettings()...)
 	rows = append(rows, schemaRegistrySettings()...)
 	rows = append(rows, compressionSettings()...)
 	rows = append(rows, remoteSettings()...)

@@ -156,6 +156,6 @@ func (c *Config) validatePeers(add func(wrong bool, name string, value any, mess
 		return
 	}
 	_, port, _ := net.SplitHostPort(p.Addresses()[c.Broker.ID])
-	taken := port == strconv.Itoa(c.Broker.Port) || port == strconv.Itoa(c.HTTP.Port)
+	taken := port == strconv.Itoa(c.Broker.Port) || port == strconv.Itoa(c.HTTP.Port) || port == strconv.Itoa(c.Postgres.Port)
 	add(taken, peersName, p.List, "needs a port of its own, such as 9093, and not that of the Kafka or HTTP listener")
 }

@@ -28,6 +28,7 @@ func (c *Config) Validate() Problems {
 		"must not be false with korvet.broker.enabled=false: nothing would run")
 	c.validateRedis(add)
 	c.validatePeers(add)
+	c.validatePostgres(add)
 	g := &c.Groups
 	add(g.MinSession > g.MaxSession, "korvet.broker.group-min-session-timeout-ms", g.MinSession,
 		fmt.Sprintf("must not exceed korvet.broker.group-max-session-timeout-ms, %v", g.MaxSession))

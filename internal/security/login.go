@@ -13,6 +13,9 @@ type Identity struct {
 	Expires time.Time
 	// Revoked reports, from memory, whether the user was deleted since the login. It is nil if that cannot happen.
 	Revoked func() bool
+	// PasswordChanged reports, from memory, whether the password of the login is no longer valid. It is nil for a login
+	// without a password.
+	PasswordChanged func() bool
 	// IssueToken returns an access token for the HTTP port. It is set after a login by plain password or by such a token.
 	IssueToken func(lifetime time.Duration) (string, error)
 	// StartSession returns the token of a console session. It is set after a login by plain password.

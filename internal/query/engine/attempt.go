@@ -12,12 +12,15 @@ import (
 // query's text how much memory it takes, and most need little. Running one twice is safe, because it only reads.
 func (e *Engine) runInGrowingSizes(j *job) error {
 	size := e.sizes.lookUp(j)
-	if j.output.isStream() {
-		size = max(size, large) // Once a stream has begun, it has no second attempt.
-	}
-
 	for {
+		if j.output.isStream() {
+			size = max(size, large) // Once a stream has begun, it has no second attempt.
+		}
+
 		err := e.attempt(j, size)
+		if errors.Is(err, errNeedsStream) {
+			continue
+		}
 		if !isKind(err, OutOfMemory) || size == whole {
 			return err
 		}
@@ -56,7 +59,7 @@ func (e *Engine) attempt(j *job, size size) error {
 func (e *Engine) awaitTurn(j *job, size size) (*schedule.Ticket, error) {
 	request := schedule.Request{
 		User: j.user(), IsLong: j.output.isStream() && size != whole,
-		Delay: e.settings.Throttle(j.caller, 0, 0), Bytes: len(j.Text) + len(j.Parameters),
+		Delay: e.settings.Throttle(j.caller, 0, 0), Bytes: j.bytes(),
 	}
 	request.Need, request.Want = e.settings.slotsFor(size)
 	if request.IsLong {
@@ -82,7 +85,7 @@ func (e *Engine) execute(j *job, g grant) error {
 	ctx, cancel := e.withTimeout(j, g)
 	defer cancel()
 
-	s, err := e.pool.acquire(j.caller, g)
+	s, err := e.pool.acquire(owner{j.caller, j.dialectSetup()}, g)
 	if err != nil {
 		return err
 	}

@@ -40,10 +40,10 @@ type outline struct {
 }
 
 // liveTables returns the names that may stand for live tables. Some may be those of the query's own WITH clauses.
-func (o *outline) liveTables(copiedNamespace string) (names []string) {
+func (o *outline) liveTables(isCopied func(schema string) bool) (names []string) {
 	for _, table := range o.Tables {
 		schema, name := table[0], table[1]
-		if name != "" && !strings.EqualFold(schema, copiedNamespace) {
+		if name != "" && !isCopied(schema) {
 			names = append(names, name)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/install"
 	"github.com/korvet-io/korvet/internal/query/result"
@@ -61,6 +63,8 @@ type Query struct {
 	// Parameters is a JSON array for the placeholders ? and $1, or an object for $name. It may be empty.
 	Parameters json.RawMessage
 	MaxRows    int // from 1 to Limits.MaxRows; 0 is that limit
+	// Translation takes the place of Text and Parameters, if Text is not in DuckDB's SQL. It may be nil.
+	Translation *Translation
 }
 
 // Engine is safe for concurrent use. It has no process or goroutine until the first query.
@@ -70,12 +74,15 @@ type Engine struct {
 	pool      pool
 	jobs      jobs
 	sizes     *knownSizes
+	// heldBytes is the memory for the complete results that cursors have not read yet.
+	heldBytes *semaphore.Weighted
 }
 
 // New returns an engine, which must be closed.
 func New(s Settings) *Engine {
 	e := &Engine{settings: s, scheduler: schedule.New(s.Concurrent), sizes: newKnownSizes()}
 	e.pool.settings = &e.settings
+	e.heldBytes = semaphore.NewWeighted(2 * s.MaxBytes)
 	return e
 }
 
@@ -138,7 +145,7 @@ func (e *Engine) report(j *job, err error) error {
 	switch {
 	case ok:
 	case j.ctx.Err() != nil:
-		known = failure(Canceled, "the query was canceled")
+		known = errCanceled
 	default:
 		known = failure(Failed, "%v", err)
 		e.settings.Log.Warn("cannot run a query", "principal", j.caller.Principal, "error", err)

@@ -35,13 +35,19 @@ type Error struct {
 	Message      string
 	Position     *result.Position // may be nil
 	MissingTable string           // the name that the catalog has no table for, if that is the cause
+	Exception    string           // the type of DuckDB's error, such as Binder, with which Message then begins
+	Cause        error            // from one of the caller's own functions, or nil
 }
 
 func (e *Error) Error() string { return e.Message }
 
+func (e *Error) Unwrap() error { return e.Cause }
+
 func failure(kind Kind, format string, args ...any) *Error {
 	return &Error{Kind: kind, Message: fmt.Sprintf(format, args...)}
 }
+
+var errCanceled = failure(Canceled, "the query was canceled")
 
 func errOutOfMemory(limit int64) *Error {
 	return failure(OutOfMemory, "the query needs more memory than the %s that running queries share (korvet.sql.memory-bytes): "+

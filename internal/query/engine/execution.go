@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,12 +21,13 @@ type execution struct {
 	session   *session
 	statement *statement
 	visit     *visit
-	unpinned  error // why the live tables may show different moments
-	isBound   bool  // DuckDB has loaded the tables
+	variables map[string]bool // the names of those that have been set
+	unpinned  error           // why the live tables may show different moments
+	isBound   bool            // DuckDB has loaded the tables
 }
 
 func newExecution(settings *Settings, j *job, s *session) *execution {
-	return &execution{settings: settings, job: j, session: s}
+	return &execution{settings: settings, job: j, session: s, variables: map[string]bool{}}
 }
 
 func (x *execution) run(ctx context.Context) (err error) {
@@ -33,7 +36,7 @@ func (x *execution) run(ctx context.Context) (err error) {
 		return err
 	}
 
-	x.visit = &visit{refusals: map[string]*Error{}}
+	x.visit = &visit{refusals: map[string]*Error{}, aliases: x.job.aliases(x.settings.Namespace)}
 	x.visit.tables.Namespace = x.settings.Namespace
 	x.visit.tables.Script = func() (sqltext.Script, bool) { return x.statement.script, true }
 	if err := x.checkAndRun(ctx); err != nil {
@@ -48,30 +51,64 @@ func (x *execution) checkAndRun(ctx context.Context) error {
 		return err
 	}
 
-	if set, reset := x.statement.setVariables(); set != "" {
-		defer func() { _ = x.session.do("forget the parameters", reset) }() // If that fails, the session ends.
-		if _, err := x.session.exchange(set, maxAnswerBytes); err != nil {
-			return err
-		}
+	defer x.forgetVariables()
+	if err := x.setVariables(x.statement.variables); err != nil {
+		return err
 	}
 
-	x.visit.ctx, x.unpinned = x.settings.PinLive(ctx, outline.liveTables(x.settings.Namespace))
+	x.visit.ctx, x.unpinned = x.settings.PinLive(ctx, outline.liveTables(x.isCopied))
 	x.session.relay.current.Store(x.visit)
 	defer x.session.relay.current.Store(nil)
 	return x.inTransaction(outline)
 }
 
-func (x *execution) inTransaction(outline *outline) error {
-	if err := x.session.attach(x.settings.Namespace); err != nil {
+// setVariables takes an expression for each variable, by its name. The names must not come from a user.
+func (x *execution) setVariables(expressions map[string]string) error {
+	if len(expressions) == 0 {
+		return nil
+	}
+
+	var statements strings.Builder
+	for name, expression := range expressions {
+		x.variables[name] = true
+		fmt.Fprintf(&statements, "SET VARIABLE %s = %s; ", sqltext.Identifier(name), expression)
+	}
+	_, err := x.session.exchange(statements.String(), maxAnswerBytes)
+	return err
+}
+
+func (x *execution) forgetVariables() {
+	var statements strings.Builder
+	for name := range x.variables {
+		fmt.Fprintf(&statements, "RESET VARIABLE %s; ", sqltext.Identifier(name))
+	}
+	if statements.Len() > 0 {
+		_ = x.session.do("forget the parameters", statements.String()) // If that fails, the session ends.
+	}
+}
+
+// isCopied reports whether a schema has the copied tables. "" is the schema of the names without one.
+func (x *execution) isCopied(schema string) bool {
+	name := strings.ToLower(cmp.Or(schema, x.job.schema(x.settings.Namespace)))
+	return strings.EqualFold(cmp.Or(x.visit.aliases[name], name), x.settings.Namespace)
+}
+
+func (x *execution) inTransaction(outline *outline) (err error) {
+	if err := x.session.attach(x.settings.Namespace, x.job.schema(x.settings.Namespace)); err != nil {
 		return err
 	}
 	defer x.session.detach(x.settings.Namespace)
 
-	if outline.listsColumns() {
-		if err := x.loadAllTables(); err != nil {
-			return err
-		}
+	switch {
+	case x.job.Translation != nil:
+		err = x.applyTranslation(x.job.Translation)
+	case outline.listsColumns():
+		err = x.loadAllTables()
 	}
+	if err != nil {
+		return err
+	}
+
 	columns, err := x.describe()
 	if err != nil {
 		return err
@@ -81,8 +118,13 @@ func (x *execution) inTransaction(outline *outline) error {
 }
 
 func (x *execution) describe() ([]result.Column, error) {
+	description := "(DESCRIBE FROM " + x.statement.source() + ")"
+	if x.job.Translation != nil {
+		description = describing(x.statement.sql)
+	}
+
 	columns, err := ask[result.Column](x.session.shell,
-		"SELECT json_array({name: column_name, type: column_type}) FROM (DESCRIBE FROM "+x.statement.source()+");")
+		"SELECT json_array({name: column_name, type: column_type}) FROM "+description+";")
 	thrown, ok := errors.AsType[*exception](err)
 	if !ok {
 		return columns, err
@@ -131,6 +173,6 @@ func (x *execution) wordError(err error) error {
 	quoting := hints.Quotes(x.statement.script, thrown.Error(), x.settings.Namespace)
 	return &Error{
 		Kind: Invalid, Message: strings.Join(slices.Concat([]string{thrown.Error()}, quoting, warnings), "\n"),
-		Position: x.statement.positionOf(thrown), MissingTable: thrown.missingTable(),
+		Position: x.statement.positionOf(thrown), MissingTable: thrown.missingTable(), Exception: thrown.Type,
 	}
 }

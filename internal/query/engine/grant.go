@@ -2,13 +2,7 @@ package engine
 
 import (
 	"fmt"
-	"hash/maphash"
 	"runtime"
-	"time"
-
-	lru "github.com/hashicorp/golang-lru/v2"
-
-	"github.com/korvet-io/korvet/internal/security"
 )
 
 // size is how much of the broker one attempt at a query gets.
@@ -101,9 +95,9 @@ func (g grant) forStream() grant {
 	return g
 }
 
-// adjustableSettings are those of grant.statements, which stay open when DuckDB's configuration is locked. A query
-// cannot change them, because it can only be a SELECT.
-const adjustableSettings = "['memory_limit', 'max_temp_directory_size', 'threads', 'preserve_insertion_order']"
+// adjustableSettings are those of grant.statements and a translation's time zone, which stay open when DuckDB's
+// configuration is locked. A query cannot change them, because it can only be a SELECT.
+const adjustableSettings = "['memory_limit', 'max_temp_directory_size', 'threads', 'preserve_insertion_order', 'TimeZone']"
 
 func (g grant) statements() string {
 	// DuckDB merges a sort in pieces of 122,880 rows, which must fit into memory however much it may spill. This pragma
@@ -115,47 +109,4 @@ func (g grant) statements() string {
 
 	return fmt.Sprintf("SET max_temp_directory_size = '%dB'; SET memory_limit = '%dB'; SET threads = %d; "+
 		"SET preserve_insertion_order = %t; PRAGMA %s; ", g.spillBytes, g.bufferBytes, g.threads, !g.allowsReordering, pieces)
-}
-
-const (
-	maxKnownSizes = 4096
-	// knownSizeLasts lets a query return to a smaller size after its table has shrunk.
-	knownSizeLasts = 10 * time.Minute
-)
-
-// knownSizes remembers the queries that were too large for the size small, so that a dashboard does not fail its first
-// attempt at each refresh. It holds only hashes of their text.
-type knownSizes struct {
-	seed    maphash.Seed
-	byQuery *lru.Cache[uint64, knownSize]
-}
-
-type knownSize struct {
-	size  size
-	since time.Time
-}
-
-func newKnownSizes() *knownSizes {
-	byQuery, _ := lru.New[uint64, knownSize](maxKnownSizes) // It fails only for a size below 1.
-	return &knownSizes{seed: maphash.MakeSeed(), byQuery: byQuery}
-}
-
-func (k *knownSizes) key(j *job) uint64 {
-	type query struct {
-		user security.Principal
-		text string
-	}
-	return maphash.Comparable(k.seed, query{j.caller.Principal, j.Text})
-}
-
-func (k *knownSizes) lookUp(j *job) size {
-	known, ok := k.byQuery.Get(k.key(j))
-	if !ok || time.Since(known.since) > knownSizeLasts {
-		return small
-	}
-	return known.size
-}
-
-func (k *knownSizes) remember(j *job, size size) {
-	k.byQuery.Add(k.key(j), knownSize{size, time.Now()})
 }

@@ -20,6 +20,22 @@ const (
 	maxDigits = 38
 )
 
+// Value is that of a variable. The zero value is NULL.
+type Value struct{ expression string }
+
+// ValueOf returns a text, cast to a type. The type's name must not come from a user.
+func ValueOf(typeName, text string) Value { return Value{sqltext.Data(text) + "::" + typeName} }
+
+// ListOf is ValueOf for a list, in which nil is NULL. It passes the elements as strings in one JSON text, which DuckDB
+// reads much faster than a list in SQL.
+func ListOf(typeName string, texts []*string) Value {
+	encoded, _ := json.Marshal(append([]*string{}, texts...)) // Strings always encode.
+	return ValueOf("JSON::VARCHAR[]::"+typeName+"[]", string(encoded))
+}
+
+// Variable returns the SQL that reads a variable.
+func Variable(name string) string { return " getvariable(" + sqltext.Literal(name) + ")" }
+
 // parseParameters returns an expression for each parameter, by the name of its sqltext.Placeholder. The expressions
 // hold the values only as hex digits.
 func parseParameters(text json.RawMessage) (map[string]string, error) {
@@ -82,10 +98,9 @@ func parameterExpression(value any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return sqltext.Data(text) + "::" + t.String(), nil
+	return ValueOf(t.String(), text).expression, nil
 }
 
-// listExpression passes the elements as strings in one JSON text, which DuckDB reads much faster than a list in SQL.
 func listExpression(list []any) (string, error) {
 	var t parameterType
 	texts := make([]*string, len(list))
@@ -103,8 +118,7 @@ func listExpression(list []any) (string, error) {
 	if t.kind == "" {
 		return "[" + strings.TrimSuffix(strings.Repeat("NULL,", len(list)), ",") + "]", nil
 	}
-	encoded, err := json.Marshal(texts)
-	return fmt.Sprintf("%s::JSON::VARCHAR[]::%s[]", sqltext.Data(string(encoded)), t), err
+	return ListOf(t.String(), texts).expression, nil
 }
 
 // parameterType is the narrowest type for some values. For one value it is the type of the same constant in SQL.
@@ -115,6 +129,7 @@ type parameterType struct {
 	wholeDigits, scale int
 	bits               int // of an integer that holds all whole numbers
 	hasExponent        bool
+	isDecimal          bool // even without a fraction
 }
 
 const number = "number"
@@ -172,11 +187,27 @@ func blobText(object map[string]any) (string, error) {
 		return "", errors.New(`is an object, which must be bytes such as {"base64": "/w=="}: pass JSON as a string`)
 	}
 
-	var text strings.Builder
+	return BlobText(data), nil
+}
+
+// BlobText returns the text that DuckDB casts to a BLOB with these bytes.
+func BlobText(data []byte) string {
+	text := make([]byte, 0, 4*len(data))
 	for i := range data {
-		text.WriteString(`\x` + hex.EncodeToString(data[i:i+1]))
+		text = hex.AppendEncode(append(text, `\x`...), data[i:i+1])
 	}
-	return text.String(), nil
+	return string(text)
+}
+
+// DecimalType returns the narrowest DECIMAL that holds some numbers, or else DOUBLE.
+func DecimalType(numbers []string) string {
+	t := parameterType{kind: number, wholeDigits: 1, isDecimal: true}
+	for _, text := range numbers {
+		if t.addNumber(text) != nil {
+			return "DOUBLE"
+		}
+	}
+	return t.String()
 }
 
 // String returns the type's name in SQL.
@@ -186,7 +217,7 @@ func (t parameterType) String() string {
 		return t.kind
 	case t.hasExponent || t.wholeDigits+t.scale > maxDigits:
 		return "DOUBLE"
-	case t.scale > 0:
+	case t.scale > 0 || t.isDecimal:
 		return fmt.Sprintf("DECIMAL(%d,%d)", t.wholeDigits+t.scale, t.scale)
 	}
 	return fmt.Sprint("INT", t.bits)

@@ -9,9 +9,8 @@ import (
 
 // fetchPlan returns the result of EXPLAIN as DuckDB's own clients do: one row with a drawing of the plan.
 func (x *execution) fetchPlan() (*result.Table, error) {
-	statement := x.statement.explain + " FROM " + x.statement.source() + ";"
-	printed := &planBuffer{room: int(x.settings.MaxBytes) + len(statement)}
-	if err := x.session.copyOutput(statement, printed); err != nil {
+	plan, err := x.drawPlan()
+	if err != nil {
 		return nil, err
 	}
 
@@ -19,16 +18,25 @@ func (x *execution) fetchPlan() (*result.Table, error) {
 	if x.statement.explain != "EXPLAIN" {
 		key = "analyzed_plan"
 	}
+	row, err := json.Marshal([]string{key, plan})
+	columns := []result.Column{{Name: "explain_key", Type: "VARCHAR"}, {Name: "explain_value", Type: "VARCHAR"}}
+	return &result.Table{Columns: columns, Rows: []json.RawMessage{row}}, err
+}
+
+func (x *execution) drawPlan() (string, error) {
+	statement := x.statement.explain + " FROM " + x.statement.source() + ";"
+	printed := &planBuffer{room: int(x.settings.MaxBytes) + len(statement)}
+	if err := x.session.copyOutput(statement, printed); err != nil {
+		return "", err
+	}
+
 	var plan strings.Builder
 	for line := range strings.Lines(printed.text.String()) {
 		if !strings.HasPrefix(line, x.statement.explain) { // ANALYZE repeats the statement, with the query in hex.
 			plan.WriteString(line)
 		}
 	}
-
-	row, err := json.Marshal([]string{key, strings.Trim(plan.String(), "\n")})
-	columns := []result.Column{{Name: "explain_key", Type: "VARCHAR"}, {Name: "explain_value", Type: "VARCHAR"}}
-	return &result.Table{Columns: columns, Rows: []json.RawMessage{row}}, err
+	return strings.Trim(plan.String(), "\n"), nil
 }
 
 // planBuffer is an io.Writer with a limit.

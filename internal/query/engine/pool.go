@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/query/confine"
-	"github.com/korvet-io/korvet/internal/security"
 )
 
 const (
@@ -37,17 +36,17 @@ type pool struct {
 }
 
 // acquire returns a session for one query, which must hold the slots of its grant.
-func (p *pool) acquire(caller security.Caller, g grant) (*session, error) {
+func (p *pool) acquire(owner owner, g grant) (*session, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
 		return nil, errClosed
 	}
 
-	s := p.takeIdle(caller)
+	s := p.takeIdle(owner)
 	if s == nil {
 		var err error
-		s, err = p.start(caller)
+		s, err = p.start(owner)
 		if err != nil {
 			return nil, err
 		}
@@ -75,10 +74,10 @@ func (p *pool) withSpareMemory(s *session, g grant) grant {
 	return g.borrow(max(spare, 0))
 }
 
-// takeIdle returns the caller's session with the freshest cache, or nil. It needs the lock.
-func (p *pool) takeIdle(caller security.Caller) *session {
+// takeIdle returns the owner's session with the freshest cache, or nil. It needs the lock.
+func (p *pool) takeIdle(owner owner) *session {
 	for _, s := range slices.Backward(p.sessions) {
-		if s.idle != nil && s.caller == caller && s.isRunning() {
+		if s.idle != nil && s.owner == owner && s.isRunning() {
 			s.idle.Stop()
 			s.idle = nil
 			return s
@@ -88,11 +87,11 @@ func (p *pool) takeIdle(caller security.Caller) *session {
 }
 
 // start needs the lock.
-func (p *pool) start(caller security.Caller) (*session, error) {
+func (p *pool) start(owner owner) (*session, error) {
 	if len(p.sessions) >= p.settings.Concurrent {
 		p.retireOneIdle()
 	}
-	s, err := startSession(p.settings, caller)
+	s, err := startSession(p.settings, owner)
 	if err != nil {
 		return nil, err
 	}

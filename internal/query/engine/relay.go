@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"path"
 	"strings"
 	"sync"
@@ -34,6 +35,8 @@ type relay struct {
 type visit struct {
 	ctx    context.Context // has the caller, and ends with the query
 	tables hints.Tables
+	// aliases has the catalog's namespace for each other name that the query may use for it.
+	aliases map[string]string
 
 	mu       sync.Mutex
 	warnings []string
@@ -75,6 +78,7 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 
+	request.URL = v.withoutAlias(*request.URL)
 	if refusal := v.tables.Refusal(request.URL.Path); refusal != "" {
 		v.noteOutcome(request.URL.Path, Invalid, refusal)
 		http.Error(w, refusal, http.StatusBadRequest)
@@ -88,6 +92,19 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 
 	w.WriteHeader(response.status)
 	_, _ = response.WriteTo(w) // DuckDB may have been stopped.
+}
+
+// withoutAlias gives a request to the catalog the true name of its namespace.
+func (v *visit) withoutAlias(address url.URL) *url.URL {
+	const namespaces = endpoint.ServedCatalog + "/v1/namespaces/"
+	rest, hasNamespace := strings.CutPrefix(address.Path, namespaces)
+	name, _, _ := strings.Cut(rest, "/")
+	namespace, isAlias := v.aliases[strings.ToLower(name)]
+	if hasNamespace && isAlias {
+		address.Path = namespaces + namespace + rest[len(name):]
+		address.RawPath = ""
+	}
+	return &address
 }
 
 // heldResponse keeps a response from DuckDB until it has been noted, since the query may end right after it.

@@ -13,12 +13,18 @@ import (
 	"github.com/korvet-io/korvet/internal/security"
 )
 
-// session is a shell with its relay and its spill folder. It runs the queries of one caller, one after another.
+// owner says whose queries a session may run.
+type owner struct {
+	caller       security.Caller
+	dialectSetup string // Translation.Setup, or "" for DuckDB's own SQL
+}
+
+// session is a shell with its relay and its spill folder. It runs the queries of one owner, one after another.
 type session struct {
 	*shell
 	relay   *relay
 	folder  *spill.Folder // nil if it could not be created
-	caller  security.Caller
+	owner   owner
 	started time.Time
 	setup   string // the statements that must precede the first query; empty once they have run
 	applied grant  // what DuckDB has been told
@@ -29,12 +35,12 @@ type session struct {
 }
 
 // startSession returns a session, for which cleanUp must be called.
-func startSession(settings *Settings, caller security.Caller) (*session, error) {
+func startSession(settings *Settings, owner owner) (*session, error) {
 	duckdb, err := install.Find(settings.DuckDBDir)
 	if err != nil {
 		return nil, err
 	}
-	s := &session{caller: caller, started: time.Now()}
+	s := &session{owner: owner, started: time.Now()}
 	s.relay, err = startRelay(settings.Catalog, settings.Files)
 	if err != nil {
 		return nil, err
@@ -56,7 +62,7 @@ func startSession(settings *Settings, caller security.Caller) (*session, error) 
 	}
 
 	context.AfterFunc(s.life, s.relay.close)
-	s.setup = loadStatements(duckdb, spillPath) + lockStatements(s.relay.address.String())
+	s.setup = loadStatements(duckdb, spillPath) + owner.dialectSetup + lockStatements(s.relay.address.String())
 	return s, nil
 }
 
@@ -139,11 +145,10 @@ func (s *session) shrink(g grant) bool {
 }
 
 // attach begins a query. Its transaction loads each table once, however often the query is bound.
-func (s *session) attach(namespace string) error {
+func (s *session) attach(namespace, schema string) error {
 	return s.do("attach catalog", fmt.Sprintf(
 		"ATTACH '' AS %s (TYPE iceberg, ENDPOINT 'http://%s%s', TOKEN '%s', READ_ONLY); USE %[1]s.%[5]s; BEGIN;",
-		sqltext.CatalogAlias(namespace), s.relay.address, endpoint.ServedCatalog, s.relay.token,
-		sqltext.Identifier(namespace+endpoint.LiveSuffix)))
+		sqltext.CatalogAlias(namespace), s.relay.address, endpoint.ServedCatalog, s.relay.token, sqltext.Identifier(schema)))
 }
 
 // detach makes DuckDB forget the tables and their credentials. If that fails, the session ends.

@@ -1,7 +1,8 @@
 package engine
 
 import (
-	"fmt"
+	"encoding/json"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -16,84 +17,78 @@ type statement struct {
 	script  sqltext.Script
 	sql     string // what is checked and run
 	explain string // "", "EXPLAIN" or "EXPLAIN ANALYZE"
-	// variables has an expression for the value of each variable. The first has the name 1.
-	variables []string
-	edits     []edit // from text to sql, in the order of the text
-}
-
-// edit replaces a range of bytes.
-type edit struct {
-	start, end  int
-	replacement string
+	// variables has an expression for the value of each variable, by its name.
+	variables map[string]string
+	edited    sqltext.Edited // from text to sql
 }
 
 func newStatement(q Query) (*statement, error) {
-	s := &statement{text: q.Text, script: sqltext.Read(q.Text)}
+	s := &statement{text: q.Text, edited: sqltext.Edited{Text: q.Text}, variables: map[string]string{}}
+	if q.Translation != nil {
+		s.edited = q.Translation.SQL
+	}
+	s.script = sqltext.Read(s.edited.Text)
+
+	var edits []sqltext.Edit
+	if q.Translation != nil {
+		for name, text := range q.Translation.Variables {
+			s.variables[name] = sqltext.Data(text)
+		}
+	} else {
+		var err error
+		edits, err = s.bind(q.Parameters)
+		if err != nil {
+			return nil, err
+		}
+	}
+
 	if length, analyzes := s.script.ExplainPrefix(); length > 0 {
-		s.edits = append(s.edits, edit{end: length})
+		edits = append(edits, sqltext.Edit{End: length})
 		s.explain = "EXPLAIN"
 		if analyzes {
 			s.explain = "EXPLAIN ANALYZE"
 		}
 	}
 
-	parameters, err := parseParameters(q.Parameters)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.bind(parameters); err != nil {
-		return nil, err
-	}
-
-	var sql strings.Builder
-	copied := 0
-	for _, e := range s.edits {
-		sql.WriteString(s.text[copied:e.start] + e.replacement)
-		copied = e.end
-	}
-	s.sql = sql.String() + s.text[copied:]
+	s.edited = s.edited.Apply(edits)
+	s.sql = s.edited.Text
 	return s, nil
 }
 
-// bind gives each placeholder the variable with its parameter.
-func (s *statement) bind(parameters map[string]string) error {
-	numbers := map[string]int{} // of the variables, by the parameter's name
+// bind gives each parameter a variable, and returns the edits that put the variables into the placeholders' places.
+func (s *statement) bind(given json.RawMessage) (edits []sqltext.Edit, _ error) {
+	parameters, err := parseParameters(given)
+	if err != nil {
+		return nil, err
+	}
+
+	variables := map[string]string{} // by the parameter's name
 	for _, p := range s.script.Placeholders() {
 		value, isGiven := parameters[p.Name]
 		if !isGiven {
 			missing := failure(Invalid, "params has no value for $%.200s", p.Name)
 			missing.Position = s.position(p.Start)
-			return missing
+			return nil, missing
 		}
 
-		if numbers[p.Name] == 0 {
-			s.variables = append(s.variables, value)
-			numbers[p.Name] = len(s.variables)
+		if variables[p.Name] == "" {
+			variables[p.Name] = strconv.Itoa(len(variables) + 1)
+			s.variables[variables[p.Name]] = value
 		}
-		s.edits = append(s.edits, edit{p.Start, p.End, fmt.Sprintf(" getvariable('%d')", numbers[p.Name])})
+		edits = append(edits, sqltext.Edit{Start: p.Start, End: p.End, Replacement: Variable(variables[p.Name])})
 	}
 
 	for name := range parameters {
-		if numbers[name] == 0 {
-			return failure(Invalid, "params has a value for $%.200s, which the query does not use: "+
+		if variables[name] == "" {
+			return nil, failure(Invalid, "params has a value for $%.200s, which the query does not use: "+
 				"write ?, $1 or $name outside of quotes", name)
 		}
 	}
-	return nil
+	return edits, nil
 }
 
 // source returns the query as a table function, which accepts nothing but one SELECT.
 func (s *statement) source() string { return "query(" + sqltext.Data(s.sql) + ")" }
-
-// setVariables returns the statements that set the variables, and those that make DuckDB forget them.
-func (s *statement) setVariables() (set, reset string) {
-	var sets, resets strings.Builder
-	for i, value := range s.variables {
-		fmt.Fprintf(&sets, `SET VARIABLE "%d" = %s; `, i+1, value)
-		fmt.Fprintf(&resets, `RESET VARIABLE "%d"; `, i+1)
-	}
-	return sets.String(), resets.String()
-}
 
 // positionOf returns the place of an error in the caller's text, or nil.
 func (s *statement) positionOf(thrown *exception) *result.Position {
@@ -101,15 +96,7 @@ func (s *statement) positionOf(thrown *exception) *result.Position {
 	if !ok {
 		return nil
 	}
-
-	// Each round undoes one edit, so that offset is right for the text up to the next one.
-	for _, e := range s.edits {
-		if offset < e.start+len(e.replacement) {
-			return s.position(min(offset, e.start))
-		}
-		offset += e.end - e.start - len(e.replacement)
-	}
-	return s.position(offset)
+	return s.position(s.edited.Origin(offset))
 }
 
 // position takes an offset in bytes of the caller's text.

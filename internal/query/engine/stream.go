@@ -55,7 +55,7 @@ func (s *stream) fetch(x *execution, columns []result.Column) error {
 	}
 	s.header = result.CSVHeader(columns)
 	query := "SELECT " + convertAll(columns, sqltype.Type.ToText) + " FROM " + x.statement.source()
-	return x.session.copyOutput(copyStatement(query, "FORMAT csv, HEADER false"), s)
+	return x.session.copyOutput(csvStatement(query), s)
 }
 
 // Write passes a part of DuckDB's output to the client. While it blocks, the full pipe holds DuckDB up.

@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"encoding/base64"
@@ -21,9 +22,16 @@ func SCRAM(m users.Mechanism, store *users.Store) security.Mechanism {
 	return security.Mechanism{Name: m.String(), Start: func() security.Exchange { return &scramExchange{mechanism: m, store: store} }}
 }
 
+// SCRAMFor starts an exchange for a user whom the client has named before, as in PostgreSQL's protocol. The name in
+// the client's messages is ignored.
+func SCRAMFor(user string, m users.Mechanism, store *users.Store) security.Exchange {
+	return &scramExchange{mechanism: m, store: store, user: user}
+}
+
 type scramExchange struct {
 	mechanism users.Mechanism
 	store     *users.Store
+	user      string // if it is empty, the first step sets it
 
 	// Set by the first step.
 	conversation             *scram.ServerConversation
@@ -46,7 +54,7 @@ func (e *scramExchange) Step(_ context.Context, message []byte) ([]byte, *securi
 	if !proven {
 		reply, proven = e.verifyRepeatedNonce(string(message))
 	}
-	id, err := e.store.Finish(e.conversation.Username(), e.credential, proven)
+	id, err := e.store.Finish(e.user, e.credential, proven)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -68,11 +76,12 @@ func (e *scramExchange) start(clientFirst string) error {
 	}
 	e.conversation = conversation
 	e.clientFirst, e.serverFirst = clientFirst, serverFirst
-	return checkAuthorizationID(conversation.AuthzID(), conversation.Username())
+	return checkAuthorizationID(conversation.AuthzID(), e.user)
 }
 
 func (e *scramExchange) lookup(name string) (scram.StoredCredentials, error) {
-	c, err := e.store.Credential(name, e.mechanism)
+	e.user = cmp.Or(e.user, name)
+	c, err := e.store.Credential(e.user, e.mechanism)
 	e.credential = c
 	return scram.StoredCredentials{
 		KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: int(c.Iterations)}, StoredKey: c.StoredKey, ServerKey: c.ServerKey,

@@ -29,6 +29,16 @@ func (s *Store) Credential(name string, m Mechanism) (Credential, error) {
 	return c, nil
 }
 
+// Lacks reports whether a user exists, but has no credential for a mechanism.
+func (s *Store) Lacks(name string, m Mechanism) bool {
+	snap, err := s.current()
+	if err != nil {
+		return false
+	}
+	u, _ := snap.lookup(name, m)
+	return u == nil && snap.users[name] != nil
+}
+
 // Finish returns the user's identity if the client has proven that it knows the password of c, and c is still in force.
 func (s *Store) Finish(name string, c Credential, proven bool) (*security.Identity, error) {
 	snap, err := s.current()
@@ -43,8 +53,20 @@ func (s *Store) Finish(name string, c Credential, proven bool) (*security.Identi
 	case !proven || !bytes.Equal(c.StoredKey, current.StoredKey):
 		return nil, &security.LoginError{User: name, Reason: "wrong password"}
 	default:
-		return s.identity(name, u.ID), nil
+		id := s.identity(name, u.ID)
+		id.PasswordChanged = func() bool { return s.isReplaced(name, current) }
+		return id, nil
 	}
+}
+
+// isReplaced reports whether a user no longer has a credential.
+func (s *Store) isReplaced(name string, c Credential) bool {
+	snap, _ := s.hash.Get() // a Redis outage does not end sessions
+	if snap == nil {
+		return true
+	}
+	_, current := snap.lookup(name, c.Mechanism)
+	return !bytes.Equal(c.StoredKey, current.StoredKey)
 }
 
 func (s *Store) identity(name, id string) *security.Identity {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 const (
@@ -171,22 +173,20 @@ func (q *request) sqlError(failed *engine.Error) error {
 		e.Message = redact.Text(e.Message)
 	}
 
-	if topic := q.topicWithoutTable(failed.MissingTable); topic != nil {
-		e.Message = fmt.Sprintf("topic %s has no table: create one on the topic's page, or with "+
-			"`korvet topics alter %[1]s --table auto`", topic.Name)
-	}
+	e.Message = cmp.Or(ExplainMissingTable(q.Metadata.Topics.All(), q.access, failed.MissingTable), e.Message)
 	return e
 }
 
-// topicWithoutTable returns a topic that the caller may see and whose table would have this name, or nil.
-func (q *request) topicWithoutTable(name string) *metadata.Topic {
+// ExplainMissingTable returns advice if the caller may see a topic whose table would have this name, and otherwise "".
+func ExplainMissingTable(topics []*metadata.Topic, access acl.Access, name string) string {
 	if name == "" {
-		return nil
+		return ""
 	}
-	for _, t := range q.Metadata.Topics.All() {
-		if !t.Config.RemoteStorage && metadata.TableName(t.Name) == metadata.TableName(name) && q.access.AllowsTopic(t.Name) {
-			return t
+	for _, t := range topics {
+		if !t.Config.RemoteStorage && metadata.TableName(t.Name) == metadata.TableName(name) && access.AllowsTopic(t.Name) {
+			return fmt.Sprintf("topic %s has no table: create one on the topic's page, or with "+
+				"`korvet topics alter %[1]s --table auto`", t.Name)
 		}
 	}
-	return nil
+	return ""
 }

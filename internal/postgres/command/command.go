@@ -1,0 +1,267 @@
+// Package command reads PostgreSQL's statements as far as the server needs: it parses those about the session, and tells
+// queries from writes.
+package command
+
+import (
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+)
+
+// Kind says what a command does.
+type Kind int
+
+// The kinds.
+const (
+	Empty Kind = iota
+	Query
+	Begin
+	Commit
+	Rollback
+	Savepoint
+	Release
+	RollbackTo
+	Set
+	SetTransaction
+	Reset
+	Show
+	DiscardAll
+	Deallocate
+	Declare
+	Fetch
+	Close
+	// Nothing has nothing to do here, as with DISCARD TEMP.
+	Nothing
+	// Refused fails when it runs. Earlier statements of the same text still run, as in PostgreSQL.
+	Refused
+)
+
+// Command is one statement.
+type Command struct {
+	Kind Kind
+	Tag  string // names the command in the message about its completion
+	// Name is that of a setting, savepoint, cursor or prepared statement. It is empty for ALL.
+	Name string
+
+	Query      string // of Query and Declare
+	Preceding  int    // the characters before Query in the client's text
+	Parameters int    // the highest $n
+
+	Values    []string // of Set; none means the default
+	IsLocal   bool     // Set lasts until the transaction ends
+	Isolation string   // of Begin and SetTransaction, in lower case; may be empty
+	Chains    bool     // Commit or Rollback begins the next transaction
+	IsHeld    bool     // the cursor of Declare outlasts its transaction
+	Rows      int64    // of Fetch; 0 is all
+
+	Refusal *sqlstate.Error
+}
+
+// MaxParameters is the limit of PostgreSQL's protocol.
+const MaxParameters = 1<<16 - 1
+
+// Parse returns the statements of a text, without the empty ones.
+func Parse(text string) (commands []Command) {
+	all := sqltext.Lex(text)
+	start := 0
+	var counted, characters int // how much of the text has been counted, in bytes and in characters
+	for end := 0; end <= len(all); end++ {
+		if end < len(all) && !all[end].Is(";") {
+			continue
+		}
+
+		if end > start {
+			characters += utf8.RuneCountInString(text[counted:all[start].Start])
+			counted = all[start].Start
+			p := parser{text: text, start: counted, preceding: characters, rest: all[start:end]}
+			commands = append(commands, p.parse())
+		}
+		start = end + 1
+	}
+	return commands
+}
+
+// parser reads one statement.
+type parser struct {
+	text             string
+	start, preceding int // the statement's place in text, in bytes and in characters
+	rest             sqltext.Lexemes
+	failure          *sqlstate.Error // the first
+}
+
+func (p *parser) parse() Command {
+	c := p.command()
+	if len(p.rest) > 0 {
+		p.failAtNext()
+	}
+	if p.failure != nil {
+		return Command{Kind: Refused, Refusal: p.failure}
+	}
+	return c
+}
+
+const (
+	writeWords = "insert update delete merge truncate create alter drop grant revoke comment security " +
+		"vacuum analyze analyse reindex cluster refresh import reassign"
+	unsupportedWords = "call checkpoint copy do execute listen load lock move notify prepare"
+)
+
+func (p *parser) command() Command {
+	first := p.rest[0]
+	switch {
+	case first.Is(writeWords):
+		return p.refuseWrite(first.Text)
+	case first.Is("copy") && p.copiesFrom():
+		return p.refuseWrite("COPY FROM")
+	case first.Is(unsupportedWords):
+		return p.refuse(strings.ToUpper(first.Text))
+	case first.Is("begin start commit end rollback abort savepoint release"):
+		return p.transactionCommand()
+	case first.Is("set reset show discard deallocate unlisten"):
+		return p.sessionCommand()
+	case first.Is("declare fetch close"):
+		return p.cursorCommand()
+	}
+	return p.query()
+}
+
+// query takes the rest of the statement. The engine refuses whatever is no query, and this only gives writes their code.
+func (p *parser) query() Command {
+	all := p.rest
+	if len(all) == 0 {
+		p.failAtNext()
+		return Command{}
+	}
+
+	c := Command{Kind: Query, Tag: "SELECT", Query: p.text[all[0].Start:all[len(all)-1].End], Preceding: p.place(all[0].Start)}
+	if all[0].Is("explain") {
+		c.Tag = "EXPLAIN"
+	}
+	for i, l := range all {
+		if write := writeAt(all, i); write != "" {
+			return p.refuseWrite(write)
+		}
+		if l.Class != sqltext.Parameter {
+			continue
+		}
+
+		number, err := strconv.Atoi(l.Text[1:])
+		if err != nil || number < 1 || number > MaxParameters {
+			p.fail(sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter %.100s", l.Text), l.Start)
+		}
+		c.Parameters = max(c.Parameters, number)
+	}
+	p.rest = nil
+	return c
+}
+
+// writeAt names the write that begins at a lexeme of a query, or returns "". Columns may be called update or delete.
+func writeAt(all sqltext.Lexemes, i int) string {
+	l := all[i]
+	before, after := all.At(i-1), all.At(i+1)
+	beginsStatement := before.Is("( ) explain analyze verbose")
+	switch {
+	case l.Is("into") && !before.Is("as ."):
+		return "SELECT INTO"
+	case l.Is("for") && after.Is("update share no key"):
+		return "SELECT FOR UPDATE"
+	case !beginsStatement:
+		return ""
+	case l.Is("insert merge") && after.Is("into"), l.Is("delete") && after.Is("from") && !before.Is(")"):
+		return l.Text
+	case l.Is("delete") && after.Is("from") && all[0].Is("with"):
+		return l.Text
+	case l.Is("update") && (all.At(i+2).Is("set") || all.At(i+3).Is("set") || all.At(i+4).Is("set")):
+		return l.Text
+	}
+	return ""
+}
+
+func (p *parser) copiesFrom() bool {
+	partners := p.rest.Partners()
+	for i := 0; i < len(p.rest); i = max(i, partners[i]) + 1 {
+		if p.rest[i].Is("from") {
+			return true
+		}
+	}
+	return false
+}
+
+// ErrReadOnly returns the error for a write.
+func ErrReadOnly(statement string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", strings.ToUpper(statement)).
+		WithHint("This port only reads. Write records with a Kafka client, or over HTTP.")
+}
+
+func (p *parser) refuseWrite(statement string) Command {
+	p.rest = nil
+	return Command{Kind: Refused, Refusal: ErrReadOnly(statement)}
+}
+
+func (p *parser) refuse(feature string) Command {
+	p.rest = nil
+	return Command{Kind: Refused, Refusal: sqlstate.New(sqlstate.FeatureNotSupported, "korvet does not support %s", feature)}
+}
+
+// place returns the characters before a byte of the statement.
+func (p *parser) place(offset int) int {
+	return p.preceding + utf8.RuneCountInString(p.text[p.start:offset])
+}
+
+func (p *parser) fail(err *sqlstate.Error, offset int) {
+	if p.failure == nil {
+		p.failure = err
+		p.failure.Position = p.place(offset) + 1
+	}
+}
+
+func (p *parser) failAtNext() {
+	switch {
+	case p.failure != nil:
+	case len(p.rest) == 0:
+		p.failure = sqlstate.New(sqlstate.SyntaxError, "syntax error at end of input")
+	default:
+		p.fail(sqlstate.New(sqlstate.SyntaxError, "syntax error at or near %.100q", p.rest[0].Text), p.rest[0].Start)
+	}
+	p.rest = nil
+}
+
+// skip consumes a lexeme from each list in turn, or else none.
+func (p *parser) skip(lists ...string) (found bool) {
+	for i, list := range lists {
+		if !p.rest.At(i).Is(list) {
+			return false
+		}
+	}
+	p.rest = p.rest[len(lists):]
+	return true
+}
+
+func (p *parser) expect(list string) {
+	if !p.skip(list) {
+		p.failAtNext()
+	}
+}
+
+// maxNameBytes is where PostgreSQL cuts a name off. Here a longer one is kept, up to a limit that bounds memory.
+const maxNameBytes = 256
+
+func (p *parser) name() string {
+	name := p.rest.At(0).Name()
+	if name == "" || len(name) > maxNameBytes {
+		p.failAtNext()
+		return ""
+	}
+	p.rest = p.rest[1:]
+	return strings.Clone(name) // It must not keep the whole text in memory.
+}
+
+func (p *parser) nameOrAll() string {
+	if p.skip("all") {
+		return ""
+	}
+	return p.name()
+}

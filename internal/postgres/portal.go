@@ -1,0 +1,141 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/query/engine"
+)
+
+// portal is a statement with the values of its parameters, and its result once it runs. A cursor is a portal too.
+type portal struct {
+	statement  *statement
+	parameters [][]byte // nil is NULL
+	// hasSamples is set instead of parameters, in a portal that only describes its statement.
+	hasSamples                      bool
+	parameterFormats, resultFormats formats
+	isHeld                          bool // it outlasts its transaction
+	bytes                           int  // counted in the session's memory
+
+	parameterOIDs []uint32 // with the inferred ones, once the engine has asked for the values
+
+	state       portalState
+	columns     []column // nil if they are not known yet, or if there is no result
+	resultBytes int      // the part of bytes that is for the columns and the cursor
+	// cursor and cancel are set while the state is running.
+	cursor *engine.Cursor
+	cancel context.CancelCauseFunc
+}
+
+type portalState int
+
+const (
+	ready portalState = iota
+	running
+	finished
+	broken // by an error, so its rows are incomplete
+)
+
+// formats has no code if all values are text, one code for all values, or a code for each.
+type formats []int16
+
+func (f formats) isBinary(i int) bool {
+	return len(f) > 0 && f[min(i, len(f)-1)] == pgtype.BinaryFormatCode
+}
+
+func (f formats) check(values int, what string) error {
+	if len(f) > 1 && len(f) != values {
+		return sqlstate.New(sqlstate.ProtocolViolation, "bind message has %d formats for %d %s", len(f), values, what)
+	}
+	for _, code := range f {
+		if code != pgtype.TextFormatCode && code != pgtype.BinaryFormatCode {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "unsupported format code: %d", code)
+		}
+	}
+	return nil
+}
+
+func (c *session) bind(m *pgproto3.Bind) error {
+	s, err := c.findStatement(m.PreparedStatement)
+	if err != nil {
+		return err
+	}
+	if len(m.Parameters) != len(s.parameterOIDs) {
+		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement %.100q requires %d",
+			len(m.Parameters), m.PreparedStatement, len(s.parameterOIDs))
+	}
+
+	p := &portal{statement: s, parameters: m.Parameters, parameterFormats: m.ParameterFormatCodes, resultFormats: m.ResultFormatCodes}
+	if err := p.parameterFormats.check(len(p.parameters), "parameters"); err != nil {
+		return err
+	}
+	if err := c.addPortal(m.DestinationPortal, p); err != nil {
+		return err
+	}
+	c.send(&pgproto3.BindComplete{})
+	return nil
+}
+
+// addPortal replaces the portal without a name, but no other.
+func (c *session) addPortal(name string, p *portal) error {
+	if name != "" && c.portals[name] != nil {
+		return sqlstate.New(sqlstate.DuplicateCursor, "cursor %.100q already exists", name)
+	}
+	c.closePortal(name)
+
+	// The portal keeps its statement's text and its message, in which the formats take two bytes each.
+	p.bytes = itemBytes + len(name) + len(p.statement.command.Query) + p.parameterBytes() + 4*len(p.resultFormats)
+	if err := c.memory.take(p.bytes); err != nil {
+		return err
+	}
+	c.portals[name] = p
+	return nil
+}
+
+func (p *portal) parameterBytes() (bytes int) {
+	const sliceBytes = 32
+	for _, value := range p.parameters {
+		bytes += sliceBytes + len(value)
+	}
+	return bytes
+}
+
+func (c *session) findPortal(name string) (*portal, error) {
+	p := c.portals[name]
+	if p == nil {
+		return nil, sqlstate.New(sqlstate.InvalidCursorName, "cursor %.100q does not exist", name)
+	}
+	return p, nil
+}
+
+func (c *session) closePortal(name string) {
+	if p := c.portals[name]; p != nil {
+		p.stop()
+		c.memory.giveBack(p.bytes)
+		delete(c.portals, name)
+	}
+}
+
+func (c *session) closePortals(matches func(*portal) bool) {
+	for name, p := range c.portals {
+		if matches(p) {
+			c.closePortal(name)
+		}
+	}
+}
+
+func everyPortal(*portal) bool { return true }
+
+// stop ends the portal's query, if it runs.
+func (p *portal) stop() {
+	if p.cancel != nil {
+		p.cancel(nil)
+	}
+	if p.cursor != nil {
+		p.cursor.Close()
+	}
+	p.cursor, p.cancel = nil, nil
+}

@@ -1,0 +1,219 @@
+package postgres
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+	"github.com/korvet-io/korvet/internal/query/result"
+)
+
+type column struct {
+	name string
+	typ  types.Type
+}
+
+func columnsOf(described []result.Column) ([]column, error) {
+	if len(described) > math.MaxInt16 {
+		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "a result can have at most %d columns", math.MaxInt16)
+	}
+
+	columns := make([]column, len(described))
+	for i, d := range described {
+		columns[i] = column{sqlstate.Clean(d.Name), types.Of(d.Type)}
+	}
+	return columns, nil
+}
+
+func sizeOf(columns []column) (bytes int) {
+	for _, column := range columns {
+		bytes += columnBytes + len(column.name)
+	}
+	return bytes
+}
+
+// sendDescription tells the client a portal's columns, or that it has no result.
+func (c *session) sendDescription(p *portal) error {
+	if p.columns == nil {
+		c.send(&pgproto3.NoData{})
+		return nil
+	}
+	if err := c.remember(p.statement, p.columns); err != nil {
+		return err
+	}
+
+	fields := make([]pgproto3.FieldDescription, len(p.columns))
+	for i, column := range p.columns {
+		fields[i] = pgproto3.FieldDescription{
+			Name: []byte(column.name), DataTypeOID: column.typ.OID, DataTypeSize: column.typ.Size, TypeModifier: column.typ.Modifier,
+		}
+		if p.resultFormats.isBinary(i) {
+			fields[i].Format = pgtype.BinaryFormatCode
+		}
+	}
+	c.send(&pgproto3.RowDescription{Fields: fields})
+	return nil
+}
+
+// errChangedColumns is PostgreSQL's error after a table has changed. Drivers prepare the statement again.
+var errChangedColumns = &sqlstate.Error{
+	Code: sqlstate.FeatureNotSupported, Message: "cached plan must not change result type", Routine: "RevalidateCachedQuery",
+}
+
+// sendResult sends rows from the query of source, in the formats that p asks for. They differ for FETCH. If the source
+// fails, it stays broken, so that it never seems to have reached its end.
+func (c *session) sendResult(p, source *portal, maxRows int64, describes bool) (rows int64, err error) {
+	if source.state == broken {
+		return 0, sqlstate.New(sqlstate.NotInPrerequisiteState, "the portal cannot be run, because its query has failed")
+	}
+
+	err = c.interruptible(func(ctx context.Context) error {
+		encoder, err := c.beginResult(ctx, p, source, describes)
+		if err != nil || source.state == finished {
+			return err
+		}
+		defer source.follow(ctx)()
+		rows, err = c.sendRows(source, encoder, maxRows)
+		return err
+	})
+	if err == nil && source.state == running {
+		err = c.suspend(source)
+	}
+
+	if err != nil {
+		source.state = broken
+	}
+	if source.state != running {
+		source.stop()
+	}
+	return rows, err
+}
+
+// suspend counts the memory of a portal that waits for its next rows to be fetched.
+func (c *session) suspend(p *portal) error {
+	growth := max(p.cursor.BufferBytes()+sizeOf(p.columns)-p.resultBytes, 0)
+	if err := c.memory.take(growth); err != nil {
+		return err
+	}
+	p.resultBytes += growth
+	p.bytes += growth
+	return nil
+}
+
+func (c *session) beginResult(ctx context.Context, p, source *portal, describes bool) (*rowEncoder, error) {
+	expected := p.columns
+	if expected == nil {
+		expected = p.statement.columns
+	}
+
+	if source.state == ready {
+		err := c.start(ctx, source)
+		if err == nil {
+			source.columns, err = columnsOf(source.cursor.Columns)
+		}
+		if err != nil {
+			return nil, err
+		}
+		source.state = running
+	}
+	actual := source.columns
+
+	if describes || expected == nil {
+		expected = actual
+	}
+	if len(expected) != len(actual) {
+		return nil, errChangedColumns
+	}
+	if err := p.resultFormats.check(len(actual), "columns"); err != nil {
+		return nil, err
+	}
+
+	encoder := newRowEncoder(expected, actual, p.resultFormats, c.settings.Zone())
+	if !describes {
+		return encoder, nil
+	}
+	p.columns = actual
+	return encoder, c.sendDescription(p)
+}
+
+func (c *session) sendRows(source *portal, encoder *rowEncoder, maxRows int64) (rows int64, _ error) {
+	for ; maxRows == 0 || rows < maxRows; rows++ {
+		cells, err := source.cursor.Next()
+		if errors.Is(err, io.EOF) {
+			source.state = finished
+			break
+		}
+		if err != nil {
+			return rows, c.queryError(source, err)
+		}
+
+		output, err := encoder.appendRow(c.output, cells)
+		if err != nil {
+			return rows, err
+		}
+		c.output = output
+		if len(c.output) >= flushBytes {
+			c.flush()
+		}
+	}
+	return rows, nil
+}
+
+// rowEncoder writes the messages DataRow. pgproto3 would need each value in a buffer of its own.
+type rowEncoder struct {
+	columns []column // as the client expects them
+	// isChanged marks the columns that now have another type. They may still hold NULL, because DuckDB gives an expression
+	// another type if a parameter makes it NULL.
+	isChanged []bool
+	formats   formats
+	zone      *time.Location
+}
+
+func newRowEncoder(expected, actual []column, f formats, zone *time.Location) *rowEncoder {
+	e := &rowEncoder{columns: expected, isChanged: make([]bool, len(actual)), formats: f, zone: zone}
+	integers := []uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID}
+	for i := range actual {
+		was, is := expected[i].typ.OID, actual[i].typ.OID
+		// The width of a calculation with an integer parameter depends on its value.
+		areIntegers := slices.Contains(integers, was) && slices.Contains(integers, is)
+		e.isChanged[i] = was != is && !areIntegers
+	}
+	return e
+}
+
+func (e *rowEncoder) appendRow(dst []byte, cells [][]byte) (_ []byte, err error) {
+	const nullLength = math.MaxUint32
+	rowStart := len(dst) + 1
+	dst = binary.BigEndian.AppendUint16(append(dst, 'D', 0, 0, 0, 0), uint16(len(cells)))
+	for i, cell := range cells {
+		dst = binary.BigEndian.AppendUint32(dst, nullLength)
+		start := len(dst)
+		switch {
+		case cell == nil:
+			continue
+		case e.isChanged[i]:
+			return nil, errChangedColumns
+		case e.formats.isBinary(i):
+			dst, err = e.columns[i].typ.AppendBinary(dst, cell)
+		default:
+			dst, err = e.columns[i].typ.AppendText(dst, cell, e.zone)
+		}
+		if err != nil {
+			return nil, sqlstate.New(sqlstate.DataException, "cannot send a value of the column %q as %s: %.200v",
+				e.columns[i].name, e.columns[i].typ.SQLName, err)
+		}
+		binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
+	}
+
+	binary.BigEndian.PutUint32(dst[rowStart:], uint32(len(dst)-rowStart))
+	return dst, nil
+}

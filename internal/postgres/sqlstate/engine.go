@@ -1,0 +1,93 @@
+package sqlstate
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/query/engine"
+)
+
+// From returns any error as an *Error.
+func From(err error) *Error {
+	if known, ok := errors.AsType[*Error](err); ok {
+		return known
+	}
+	if failed, ok := errors.AsType[*engine.Error](err); ok {
+		return fromEngine(failed)
+	}
+	return New(SystemError, "%s", redact.Text(err.Error()))
+}
+
+func fromEngine(failed *engine.Error) *Error {
+	e := &Error{Message: failed.Message}
+	if failed.Position != nil {
+		e.Position = failed.Position.Offset + 1
+	}
+
+	switch failed.Kind {
+	case engine.Invalid:
+		e.Code = codeOfMistake(failed)
+		message := strings.TrimPrefix(failed.Message, failed.Exception+" Error: ")
+		e.Message, e.Hint, _ = strings.Cut(message, "\n")
+		e.Hint = strings.TrimSpace(e.Hint)
+	case engine.Denied:
+		e.Code = InsufficientPrivilege
+	case engine.Timeout, engine.Canceled, engine.Stopped:
+		e.Code = QueryCanceled
+	case engine.OutOfMemory:
+		e.Code = OutOfMemory
+	case engine.Busy:
+		e.Code = InsufficientResources
+	default: // Pools would close the connection after a code of the classes 08 or 57P.
+		e.Code = SystemError
+		e.Message = redact.Text(e.Message)
+	}
+	return e
+}
+
+// mistakes has the codes for DuckDB's errors, which have only a few types. The first pattern that matches decides.
+var mistakes = []struct {
+	pattern *regexp.Regexp
+	code    Code
+}{
+	{regexp.MustCompile(`^Parser Error`), SyntaxError},
+	{regexp.MustCompile(`^Not implemented Error`), FeatureNotSupported},
+	{regexp.MustCompile(`^Catalog Error: Schema`), InvalidSchemaName},
+	{regexp.MustCompile(`^Catalog Error: [\w ]*Function with`), UndefinedFunction},
+	{regexp.MustCompile(`^Catalog Error`), UndefinedObject},
+	{regexp.MustCompile(`^Binder Error: Referenced table`), UndefinedTable},
+	{regexp.MustCompile(`^Binder Error: .*(Referenced column|does not have a column named|Could not find key)`), UndefinedColumn},
+	{regexp.MustCompile(`^Binder Error: Ambiguous reference`), AmbiguousColumn},
+	{regexp.MustCompile(`^Binder Error: .*(must appear in the GROUP BY|contain aggregates|cannot be nested)`), GroupingError},
+	{regexp.MustCompile(`^Binder Error: (No function matches|Cannot compare|Macro .* does not support)`), UndefinedFunction},
+	{regexp.MustCompile(`^Binder Error: Could not choose`), AmbiguousFunction},
+	{regexp.MustCompile(`^Binder Error: Cannot mix`), DatatypeMismatch},
+	{regexp.MustCompile(`^Binder Error: \w+ term out of range`), InvalidColumnReference},
+	{regexp.MustCompile(`^Binder Error: (Subquery returns|Set operations)`), SyntaxError},
+	{regexp.MustCompile(`^Binder Error`), SyntaxErrorOrAccessRule},
+	{regexp.MustCompile(`^Conversion Error: (date|time\w*) field value out of range`), DatetimeFieldOverflow},
+	{regexp.MustCompile(`^Conversion Error: (invalid (date|time)|.* to INTERVAL)`), InvalidDatetimeFormat},
+	{regexp.MustCompile(`^(Out of Range Error|Conversion Error: .*out of range)`), NumericValueOutOfRange},
+	{regexp.MustCompile(`^(Conversion Error|Invalid Input Error: Malformed JSON)`), InvalidTextRepresentation},
+	{regexp.MustCompile(`^Invalid Input Error: division by zero`), DivisionByZero},
+	{regexp.MustCompile(`^Invalid Input Error: More than one row`), CardinalityViolation},
+	{regexp.MustCompile(`^Invalid Input Error: (missing [\])]|invalid escape|no argument for repetition)`), InvalidRegularExpression},
+}
+
+func codeOfMistake(failed *engine.Error) Code {
+	switch {
+	case failed.MissingTable != "":
+		return UndefinedTable
+	case failed.Exception == "": // The engine itself has refused the query.
+		return FeatureNotSupported
+	}
+
+	for _, mistake := range mistakes {
+		if mistake.pattern.MatchString(failed.Message) {
+			return mistake.code
+		}
+	}
+	return DataException
+}

@@ -1,0 +1,188 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/korvet-io/korvet/internal/postgres/command"
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/query/engine"
+)
+
+// statement is a prepared statement. It holds no plan: DuckDB reads the query each time.
+type statement struct {
+	command command.Command
+	// parameterOIDs has 0 for a type that is unknown.
+	parameterOIDs []uint32
+	hasInferred   bool
+	// columns are those that the client was last told, and by which it reads later results. They are nil before that.
+	columns []column
+	bytes   int // counted in the session's memory
+}
+
+// parseText returns at least one command.
+func (c *session) parseText(text string) ([]command.Command, error) {
+	switch {
+	case len(text) > engine.MaxQueryBytes:
+		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the query is longer than %d KiB", engine.MaxQueryBytes>>10).
+			WithHint("Pass many values as one parameter, as in id = ANY($1).")
+	case !utf8.ValidString(text):
+		return nil, sqlstate.New(sqlstate.CharacterNotInRepertoire, `invalid byte sequence for encoding "UTF8"`)
+	}
+
+	bytes := max(len(text)*lexedBytes-idleBytes, 0)
+	if err := c.memory.take(bytes); err != nil {
+		return nil, err
+	}
+	defer c.memory.giveBack(bytes)
+
+	commands := command.Parse(text)
+	if len(commands) == 0 {
+		commands = []command.Command{{Kind: command.Empty}}
+	}
+	return commands, nil
+}
+
+// runScript handles the simple protocol's one message.
+func (c *session) runScript(text string) error {
+	commands, err := c.parseText(text)
+	if err != nil {
+		return err
+	}
+	c.closePortal("")
+
+	for _, cmd := range commands {
+		if cmd.Parameters > 0 {
+			return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", cmd.Parameters)
+		}
+
+		p := &portal{statement: &statement{command: cmd}}
+		err := c.execute(p, 0, true)
+		p.stop()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *session) parse(m *pgproto3.Parse) error {
+	commands, err := c.parseText(m.Query)
+	switch {
+	case err != nil:
+		return err
+	case len(commands) > 1:
+		return sqlstate.New(sqlstate.SyntaxError, "cannot insert multiple commands into a prepared statement")
+	case m.Name != "" && c.statements[m.Name] != nil:
+		return sqlstate.New(sqlstate.DuplicateStatement, "prepared statement %.100q already exists", m.Name)
+	}
+
+	s := &statement{command: commands[0]}
+	if err := c.checkRunnable(&s.command); err != nil {
+		return err
+	}
+	s.parameterOIDs = make([]uint32, max(len(m.ParameterOIDs), s.command.Parameters))
+	for i, oid := range m.ParameterOIDs {
+		if oid != pgtype.UnknownOID {
+			s.parameterOIDs[i] = oid
+		}
+	}
+
+	c.closeStatement(m.Name)
+	s.bytes = itemBytes + len(m.Name) + len(m.Query) + 4*len(s.parameterOIDs)
+	if err := c.memory.take(s.bytes); err != nil {
+		return err
+	}
+	c.statements[m.Name] = s
+	c.send(&pgproto3.ParseComplete{})
+	return nil
+}
+
+func (c *session) checkRunnable(cmd *command.Command) error {
+	if err := c.transaction.checkAllowed(cmd); err != nil {
+		return err
+	}
+	if cmd.Kind == command.Refused {
+		return cmd.Refusal
+	}
+	return nil
+}
+
+func (c *session) findStatement(name string) (*statement, error) {
+	s := c.statements[name]
+	if s == nil {
+		return nil, sqlstate.New(sqlstate.InvalidStatementName, "prepared statement %.100q does not exist", name)
+	}
+	return s, nil
+}
+
+func (c *session) closeStatement(name string) {
+	if s := c.statements[name]; s != nil {
+		c.memory.giveBack(s.bytes)
+		s.bytes = 0
+		delete(c.statements, name)
+	}
+}
+
+// remember notes the columns that the client has been told, for as long as the statement is prepared.
+func (c *session) remember(s *statement, columns []column) error {
+	if s.bytes == 0 {
+		return nil
+	}
+
+	growth := max(sizeOf(columns)-sizeOf(s.columns), 0)
+	if err := c.memory.take(growth); err != nil {
+		return err
+	}
+	s.bytes += growth
+	s.columns = columns
+	return nil
+}
+
+func (c *session) describe(m *pgproto3.Describe) error {
+	if m.ObjectType == 'S' {
+		return c.describeStatement(m.Name)
+	}
+
+	p, err := c.findPortal(m.Name)
+	if err != nil {
+		return err
+	}
+	// Most drivers describe each portal just before they execute it. Running it then tells its columns too.
+	if c.executesNext(m.Name) {
+		c.owesDescription = true
+		return nil
+	}
+
+	if err := c.interruptible(func(ctx context.Context) error { return c.findColumns(ctx, p) }); err != nil {
+		return err
+	}
+	return c.sendDescription(p)
+}
+
+func (c *session) describeStatement(name string) error {
+	s, err := c.findStatement(name)
+	if err != nil {
+		return err
+	}
+
+	p := &portal{statement: s, hasSamples: true}
+	if err := c.interruptible(func(ctx context.Context) error { return c.findColumns(ctx, p) }); err != nil {
+		return err
+	}
+	c.send(&pgproto3.ParameterDescription{ParameterOIDs: slices.Clone(s.parameterOIDs)})
+	return c.sendDescription(p)
+}
+
+func (c *session) closeNamed(m *pgproto3.Close) {
+	if m.ObjectType == 'S' {
+		c.closeStatement(m.Name)
+	} else {
+		c.closePortal(m.Name)
+	}
+	c.send(&pgproto3.CloseComplete{})
+}

@@ -1,0 +1,148 @@
+package types
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// codec turns the cells of a result into PostgreSQL's two forms. The text forms are written here, since pgtype's are
+// those that PostgreSQL reads, and not always those that it prints and that drivers expect.
+type codec struct {
+	// expression makes DuckDB print a cell. In it, @ stands for the value. "" is DuckDB's own text.
+	expression string
+	text       func(dst, cell []byte, zone *time.Location) ([]byte, error)
+	binary     func(dst, cell []byte) ([]byte, error)
+}
+
+// AppendText appends the text form of a cell that is not NULL.
+func (t *Type) AppendText(dst, cell []byte, zone *time.Location) ([]byte, error) {
+	if t.Element != nil {
+		return appendTextArray(dst, cell, t.Element, zone)
+	}
+	return t.codec.text(dst, cell, zone)
+}
+
+// AppendBinary appends the binary form of a cell that is not NULL.
+func (t *Type) AppendBinary(dst, cell []byte) ([]byte, error) {
+	if t.Element != nil {
+		return appendBinaryArray(dst, cell, t.Element)
+	}
+	return t.codec.binary(dst, cell)
+}
+
+func sameText(dst, cell []byte, _ *time.Location) ([]byte, error) { return append(dst, cell...), nil }
+
+var textCodec = codec{
+	text:   sameText,
+	binary: func(dst, cell []byte) ([]byte, error) { return append(dst, cell...), nil },
+}
+
+var boolCodec = codec{
+	text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
+		return append(dst, cell[:min(len(cell), 1)]...), nil
+	},
+	binary: func(dst, cell []byte) ([]byte, error) {
+		if string(cell) == "true" {
+			return append(dst, 1), nil
+		}
+		return append(dst, 0), nil
+	},
+}
+
+var byteaCodec = codec{
+	expression: "hex(@)",
+	text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
+		const lowerCase = 0x20 // Digits already have this bit.
+		dst = append(dst, `\x`...)
+		for _, digit := range cell {
+			dst = append(dst, digit|lowerCase)
+		}
+		return dst, nil
+	},
+	binary: hex.AppendDecode,
+}
+
+var uuidCodec = codec{
+	text: sameText,
+	binary: func(dst, cell []byte) ([]byte, error) {
+		return hex.AppendDecode(dst, bytes.ReplaceAll(cell, []byte("-"), nil))
+	},
+}
+
+func integerCodec(size int) *codec {
+	return &codec{text: sameText, binary: func(dst, cell []byte) ([]byte, error) {
+		n, err := strconv.ParseInt(string(cell), 10, 8*size)
+		var encoded [8]byte
+		binary.BigEndian.PutUint64(encoded[:], uint64(n))
+		return append(dst, encoded[8-size:]...), err
+	}}
+}
+
+var numericCodec = codec{
+	text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
+		// DuckDB prints .5 if a decimal's type has no digit before its point.
+		digits, isNegative := bytes.CutPrefix(cell, []byte("-"))
+		if isNegative {
+			dst = append(dst, '-')
+		}
+		if bytes.HasPrefix(digits, []byte(".")) {
+			dst = append(dst, '0')
+		}
+		return append(dst, digits...), nil
+	},
+	binary: func(dst, cell []byte) ([]byte, error) {
+		var n pgtype.Numeric
+		if err := n.Scan(string(cell)); err != nil {
+			return dst, err
+		}
+		return pgtype.NumericCodec{}.PlanEncode(nil, pgtype.NumericOID, pgtype.BinaryFormatCode, n).Encode(n, dst)
+	},
+}
+
+func floatCodec(bits int) *codec {
+	return &codec{
+		text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
+			f, err := parseFloat(cell, bits)
+			return appendFloat(dst, f, bits), err
+		},
+		binary: func(dst, cell []byte) ([]byte, error) {
+			f, err := parseFloat(cell, bits)
+			if bits == 32 {
+				return binary.BigEndian.AppendUint32(dst, math.Float32bits(float32(f))), err
+			}
+			return binary.BigEndian.AppendUint64(dst, math.Float64bits(f)), err
+		},
+	}
+}
+
+func parseFloat(cell []byte, bits int) (float64, error) {
+	if string(cell) == "-nan" {
+		return math.NaN(), nil
+	}
+	return strconv.ParseFloat(string(cell), bits)
+}
+
+// appendFloat writes the fewest digits that identify the value. As in PostgreSQL, it has an exponent only if it would
+// need more digits before its point than the type always keeps, or four zeros after it.
+func appendFloat(dst []byte, f float64, bits int) []byte {
+	small, large := 1e-4, 1e15
+	if bits == 32 {
+		small, large = float64(float32(1e-4)), 1e6
+	}
+
+	switch size := math.Abs(f); {
+	case math.IsInf(f, 1):
+		return append(dst, "Infinity"...)
+	case math.IsInf(f, -1):
+		return append(dst, "-Infinity"...)
+	case size >= large || (size < small && size != 0):
+		return strconv.AppendFloat(dst, f, 'e', -1, bits)
+	}
+	return strconv.AppendFloat(dst, f, 'f', -1, bits)
+}

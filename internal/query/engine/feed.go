@@ -1,0 +1,162 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/util/wait"
+)
+
+// errNeedsStream ends an attempt whose output has become a stream.
+var errNeedsStream = errors.New("the result is too large to hold")
+
+const (
+	// partBytes is how much of a held result a cursor gets at a time.
+	partBytes = 64 << 10
+	// maxDroppedResults, times Limits.MaxBytes, is how much of a result that cannot be held is still read and dropped.
+	// Ending the query sooner means killing its process, and a new one takes longer to start.
+	maxDroppedResults = 8
+)
+
+// feed is the output that supplies a cursor. Nobody knows a result's size in advance. Most are small, and a stream would
+// have one thread and wait for the slots that streams share. So the first attempt holds the result, within the limits
+// of Engine.Run. If it does not fit, the query runs again as a stream.
+type feed struct {
+	engine *Engine
+	cursor *Cursor
+	form   CellForm
+
+	ctx       context.Context // the cursor's
+	execution *execution
+	columns   []result.Column
+	warnings  []string
+	isLarge   bool
+
+	held      []byte
+	heldBytes int64 // including those that were dropped
+	isCounted bool  // in Engine.heldBytes
+	err       error // from sending what was held
+}
+
+// feed runs a query, and returns when the cursor has taken its last row.
+func (e *Engine) feed(ctx context.Context, q Query, form CellForm, c *Cursor) error {
+	f := &feed{engine: e, cursor: c, form: form, ctx: ctx}
+	if err := e.run(ctx, q, f); err != nil {
+		return err
+	}
+
+	if f.isCounted {
+		defer e.heldBytes.Release(f.heldBytes)
+		f.sendHeld()
+	}
+	return f.err
+}
+
+func (f *feed) isStream() bool { return f.isLarge }
+func (f *feed) hasBegun() bool { return f.cursor.Columns != nil }
+
+func (f *feed) fetch(x *execution, columns []result.Column) error {
+	f.execution = x
+	f.columns = columns
+	f.warnings = x.warnings()
+	f.held = nil
+	f.heldBytes = 0
+	if x.statement.explain != "" {
+		return f.holdPlan()
+	}
+
+	cells := make([]string, len(columns))
+	for i, column := range columns {
+		cells[i] = f.form(column.Type, fmt.Sprintf("#%d", i+1))
+	}
+	selection := "SELECT " + strings.Join(cells, ", ") + " FROM "
+	if f.isLarge {
+		return x.session.copyOutput(csvStatement(selection+x.statement.source()), writerFunc(f.stream))
+	}
+	return f.holdRows(fmt.Sprintf("%s(FROM %s LIMIT %d)", selection, x.statement.source(), x.settings.MaxRows+1))
+}
+
+func (f *feed) holdRows(query string) error {
+	x := f.execution
+	err := x.session.copyOutput(csvStatement(query), writerFunc(f.hold))
+	if err != nil && !errors.Is(err, errNeedsStream) {
+		return err
+	}
+
+	if f.heldBytes > x.settings.MaxBytes || countRows(f.held) > x.settings.MaxRows {
+		f.isLarge = true
+		return errNeedsStream
+	}
+	x.settings.Throttle(x.job.caller, 0, len(f.held)) // The pause falls on the caller's next query.
+	return nil
+}
+
+func (f *feed) hold(part []byte) error {
+	limit := f.execution.settings.MaxBytes
+	f.heldBytes += int64(len(part))
+	switch {
+	case f.heldBytes <= limit:
+		f.held = append(f.held, part...)
+	case f.heldBytes > maxDroppedResults*limit:
+		return errNeedsStream
+	}
+	return nil
+}
+
+// holdPlan gives each line of the plan a row, as PostgreSQL does.
+func (f *feed) holdPlan() error {
+	plan, err := f.execution.drawPlan()
+	for line := range strings.SplitSeq(plan, "\n") {
+		f.held = fmt.Appendf(f.held, "\"%s\"\n", strings.ReplaceAll(line, `"`, `""`))
+	}
+
+	f.columns = planColumns()
+	f.heldBytes = int64(len(f.held))
+	return err
+}
+
+func planColumns() []result.Column { return []result.Column{{Name: "QUERY PLAN", Type: "VARCHAR"}} }
+
+// stream blocks until the cursor needs the part. Meanwhile the full pipe holds DuckDB up.
+func (f *feed) stream(part []byte) error {
+	x := f.execution
+	f.cursor.open(f.columns, f.warnings)
+	if !wait.Sleep(x.visit.ctx, x.settings.Throttle(x.job.caller, 0, len(part))) {
+		return errorOfEnd(x.visit.ctx)
+	}
+	return f.cursor.send(x.visit.ctx, bytes.Clone(part))
+}
+
+// finish lets a held result wait for its reader without the query's slots, if there is memory for that.
+func (f *feed) finish(time.Duration) {
+	f.isCounted = f.engine.heldBytes.TryAcquire(f.heldBytes)
+	if !f.isCounted {
+		f.sendHeld()
+	}
+}
+
+func (f *feed) sendHeld() {
+	f.cursor.open(f.columns, f.warnings)
+	for part := range slices.Chunk(f.held, partBytes) {
+		f.err = f.cursor.send(f.ctx, bytes.Clone(part)) // The reader must not keep the whole result alive.
+		if f.err != nil {
+			return
+		}
+	}
+}
+
+// writerFunc is an io.Writer that takes all bytes or fails.
+type writerFunc func(p []byte) error
+
+func (f writerFunc) Write(p []byte) (int, error) {
+	if err := f(p); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}

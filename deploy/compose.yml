@@ -1,17 +1,19 @@
 # For trying korvet: no authentication, and ports open on this machine only.
 # Clients on the host use localhost:9092, and other containers korvet:19092.
+# SQL: psql postgresql://localhost:5433/korvet
 name: korvet
 services:
   korvet:
     build: {context: .., dockerfile: deploy/Dockerfile}
     depends_on: [redis, s3]
     restart: unless-stopped
-    ports: ["127.0.0.1:9092:9092", "127.0.0.1:8080:8080"]
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:8080:8080", "127.0.0.1:5433:5433"]
     environment:
       KORVET_BROKER_ADVERTISED_HOST: localhost
       KORVET_BROKER_LISTENERS_0_NAME: containers
       KORVET_BROKER_LISTENERS_0_PORT: "19092"
       KORVET_BROKER_LISTENERS_0_ADVERTISED_HOST: korvet
+      KORVET_POSTGRES_PORT: "5433"
       KORVET_CONSOLE_ALLOW_REMOTE: "true" # a published port does not connect from loopback
       KORVET_SQL_ENABLED: "true" # also on Linux before 6.7, which cannot fully confine a query; remove it if you open the port
       KORVET_REDIS_URI: redis://redis:6379

@@ -37,7 +37,7 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 		ServesFiles: servesFiles(c),
 		MaxReads:    max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
 		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
-		SQL: h.queries, RefuseSQL: h.refuseSQL,
+		SQL: h.queries, RefuseSQL: h.refuseSQL, Postgres: h.postgresPort(),
 		EventBytes: int64(c.Memory.Budget / eventsShare),
 	}
 	for _, l := range h.ports.kafka {

@@ -1,10 +1,13 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/postgres"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/web"
@@ -31,17 +34,41 @@ func (h *httpService) servePostgres(ctx context.Context, a *authentication) {
 	}
 	if certificate := h.ports.certificates[web.ListenerName]; certificate != nil {
 		o.TLS = certificate.Config()
+	} else if o.Logins != nil && !config.IsLoopback(h.cfg.Postgres.Host) {
+		h.log.Warn("the PostgreSQL port sends queries and rows without encryption: set korvet.http.tls")
 	}
 	server := postgres.New(o)
 	h.metrics.SQL.WatchConnections(server.Connections)
 
-	h.log.Info("serving PostgreSQL clients", "url", fmt.Sprintf("postgresql://%s/%s", localAddress(socket), o.Database),
-		"tls", o.TLS != nil, "logins", o.Logins != nil)
+	h.log.Info("serving PostgreSQL clients", "url", h.ports.postgresURL(), "tls", o.TLS != nil, "logins", o.Logins != nil)
 	h.running.Go(func() {
 		if err := server.Serve(ctx, socket); err != nil {
 			h.fail(err)
 		}
 	})
+}
+
+func (h *httpService) postgresPort() console.PostgresPort {
+	if h.ports.postgres == nil {
+		return console.PostgresPort{}
+	}
+
+	c := &h.cfg.Postgres
+	port := console.PostgresPort{Port: cmp.Or(c.AdvertisedPort, portOf(h.ports.postgres)), HasTLS: h.cfg.HTTP.TLS.Enabled}
+	if c.Host != h.cfg.HTTP.Host && !location.IsWildcard(c.Host) {
+		port.Host = c.Host
+	}
+	return port
+}
+
+// PostgresURL returns the connection string for clients on this machine, or "" if the port is off.
+func (b *Broker) PostgresURL() string { return b.ports.postgresURL() }
+
+func (p *ports) postgresURL() string {
+	if p.postgres == nil {
+		return ""
+	}
+	return fmt.Sprintf("postgresql://%s/%s", localAddress(p.postgres), p.cfg.Namespace)
 }
 
 // postgresLogins returns nil if the port needs no login.

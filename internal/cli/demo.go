@@ -33,6 +33,7 @@ type demoFlags struct {
 	rate                float64
 	timeout             time.Duration
 	kafkaPort, httpPort int
+	postgresPort        int
 	redisURI, dataDir   string
 	layout              string
 	verbose, noDownload bool
@@ -61,7 +62,13 @@ With --machines 3, it starts a replicated cluster as three processes with consec
 a time, every other time the primary, and shows their roles and whether every acknowledged record is read. Each run
 begins empty, and deletes its data unless it fails.`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), e) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			// Nobody has asked for the default port, so it must not keep the demo from starting.
+			if !cmd.Flags().Changed("postgres-port") && (f.httpPort == 0 || !demo.IsFree(f.postgresPort)) {
+				f.postgresPort = 0
+			}
+			return f.run(cmd.Context(), e)
+		},
 	}
 	flags := cmd.Flags()
 	flags.Int64Var(&f.records, "records", 0, "stop after this many records; 0 means no limit")
@@ -71,6 +78,8 @@ begins empty, and deletes its data unless it fails.`,
 	flags.IntVar(&f.kafkaPort, "kafka-port", 9092, "port for Kafka clients; 0 picks a free one")
 	flags.IntVar(&f.httpPort, "http-port", 8080,
 		"port of the console, /livez, /readyz and /metrics; 0 picks a free one")
+	flags.IntVar(&f.postgresPort, "postgres-port", 5433,
+		"port for psql and PostgreSQL's drivers, on one machine with a table; 0 picks a free one")
 	flags.StringVar(&f.redisURI, "redis-uri", "",
 		"use this Redis instead of starting one, and join its cluster as broker "+demoBroker)
 	flags.StringVar(&f.dataDir, "data-dir", "",
@@ -157,7 +166,8 @@ func (f *demoFlags) options(e *env) (app.Options, error) {
 		if err != nil {
 			return app.Options{}, fmt.Errorf("find data directory: %w", err)
 		}
-		settings = append(settings, "korvet.redis.child=true", "korvet.redis.data-dir="+dir)
+		settings = append(settings, "korvet.redis.child=true", "korvet.redis.data-dir="+dir,
+			"korvet.postgres.port="+strconv.Itoa(f.postgresPort))
 	}
 	if !f.verbose {
 		settings = append(settings, "korvet.log.level=warn")
@@ -216,7 +226,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 		redisPort = broker.RedisAddr() // a socket's path
 	}
 	endpoints := demo.Endpoints{Kafka: broker.KafkaAddr(), HTTP: broker.HTTPAddr(), Redis: broker.RedisAddr(),
-		RedisPort: redisPort, Namespace: c.Namespace, Program: os.Args[0]}
+		RedisPort: redisPort, Namespace: c.Namespace, Program: os.Args[0], Postgres: broker.PostgresURL()}
 	if broker.HasTier() {
 		endpoints.Catalog = "http://" + endpoints.HTTP + "/iceberg"
 	}
@@ -230,6 +240,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 				endpoints.SQL(), demo.EventsQuery)
 			fmt.Fprintf(e.out, "the Avro topic %s as a table: %s %s\n", demo.PurchasesTopic,
 				endpoints.SQL(), demo.PurchasesQuery)
+			fmt.Fprintln(e.out, "with PostgreSQL's tools: psql", endpoints.Postgres)
 			fmt.Fprintln(e.out, "a live query at", demo.QueryLink(endpoints.HTTP))
 		}
 	}
@@ -281,7 +292,7 @@ func (f *demoFlags) outcome(ctx context.Context, acked int64) error {
 // demoAdvice replaces the settings in an error's text with the demo's flags.
 func demoAdvice(err error) error {
 	text := strings.NewReplacer("korvet.broker.port", "--kafka-port", "korvet.http.port", "--http-port",
-		"name another directory", "name another with --data-dir").Replace(err.Error())
+		"korvet.postgres.port", "--postgres-port", "name another directory", "name another with --data-dir").Replace(err.Error())
 	return errors.New(text)
 }
 

@@ -204,7 +204,7 @@ func TestDemoNamesThePortThatIsTaken(t *testing.T) {
 	h := newHome(t)
 	redis := redistest.Start(t) // something that listens
 	_, port, _ := strings.Cut(redis.Addr(), ":")
-	for _, flag := range []string{"--kafka-port", "--http-port"} {
+	for _, flag := range []string{"--kafka-port", "--http-port", "--postgres-port"} {
 		code, _, stderr := h.run(h.demo(flag, port)...)
 		if code != exitError || !strings.Contains(stderr, flag) || !strings.Contains(stderr, "in use") {
 			t.Errorf("exit %d, said %s, want %s", code, stderr, flag)

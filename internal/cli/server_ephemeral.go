@@ -28,6 +28,7 @@ type addresses struct {
 	Console          string `json:"console"`
 	Redis            string `json:"redis"`
 	DataDir          string `json:"data_dir"`
+	Postgres         string `json:"postgres,omitempty"`
 }
 
 // newTemporaryDir creates a data directory that ends with this process, after removing those of killed ones.
@@ -83,5 +84,6 @@ func addressesOf(broker *app.Broker, c *config.Config) addresses {
 		Console:          http,
 		Redis:            broker.Redis().URI,
 		DataDir:          c.Redis.DataDir,
+		Postgres:         broker.PostgresURL(),
 	}
 }

@@ -129,6 +129,19 @@ func TestTheChartRendersValidSettings(t *testing.T) {
 	}
 }
 
+func TestTheChartServesThePostgresPortIfItIsSet(t *testing.T) {
+	if c, _ := renderChart(t, "korvet.postgres.port=5433"); c.Postgres.Port != 5433 {
+		t.Errorf("the port is %d", c.Postgres.Port)
+	}
+
+	for values, want := range map[string]int{"korvet.postgres.port=5433": 2, "korvet.postgres.port=-1": 0, "replicas=3": 0} {
+		out := program.Run(t, "helm", "template", chart, "--set", values)
+		if got := strings.Count(string(out), "{name: postgres, "); got != want {
+			t.Errorf("with %s, the port is in %d of the Service and the pod", values, got)
+		}
+	}
+}
+
 func TestTheChartAdvertisesEachBrokersLoadBalancer(t *testing.T) {
 	c, service := renderChart(t, "external.enabled=true,external.host=kafka-{id}.example.com,"+
 		"external.annotations.dns=kafka-{id},external.listener.sasl.enabled=true")

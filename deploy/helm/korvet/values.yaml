@@ -17,6 +17,9 @@ korvet:
   http:
     port: 8080
     tls: false
+  # To serve PostgreSQL's clients, add the lines below. Without logins, they also need console.allow-remote: true.
+  # postgres:
+  #   port: 5433
   log:
     format: json
 

@@ -54,6 +54,12 @@ func (h *heldPorts) release() {
 	}
 }
 
+// IsFree reports whether the demo could open a port now.
+func IsFree(port int) bool {
+	l, err := listen(port)
+	return err == nil && l.Close() == nil
+}
+
 func listen(port int) (net.Listener, error) {
 	return net.Listen("tcp", net.JoinHostPort(loopback, strconv.Itoa(port)))
 }

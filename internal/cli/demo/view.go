@@ -14,6 +14,7 @@ type Endpoints struct {
 	RedisPort          string // of Redis, for redis-cli
 	Namespace          string
 	Catalog            string // URL of the Iceberg REST catalog; empty without a remote tier
+	Postgres           string // the connection string of the PostgreSQL port, which is on if there is a catalog
 	Program            string // the command that started korvet
 }
 
@@ -123,7 +124,8 @@ func (p Endpoints) hints(height int) (out []string) {
 	if p.Catalog != "" {
 		sql := "  " + p.SQL() + ` \`
 		all = [][]string{
-			consume, {"  tables at " + p.Catalog + " (Iceberg REST catalog)"}, {sql, "    " + EventsQuery}, groups, redis,
+			consume, {"  tables at " + p.Catalog + " (Iceberg REST catalog)"}, {sql, "    " + EventsQuery},
+			{"  psql " + p.Postgres}, groups, redis,
 			{"  " + PurchasesTopic + " is an Avro topic, and its table has nested columns:", sql, "    " + PurchasesQuery},
 		}
 	}

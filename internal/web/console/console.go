@@ -53,7 +53,8 @@ type Options struct {
 	MaxReads     int       // reads of records at a time
 	EventBytes   int64     // of memory for the requests that write events
 
-	SQL *engine.Engine
+	SQL      *engine.Engine
+	Postgres PostgresPort
 	// RefuseSQL returns why the settings allow a user no queries, or nil.
 	RefuseSQL func(ctx context.Context, isLocal bool) error
 

@@ -804,6 +804,7 @@ components:
         enabled: {type: boolean}
         limits: {$ref: '#/components/schemas/EngineLimits'}
         namespace: {description: 'Of the live tables, which a query names without it.', type: string}
+        postgres_url: {description: 'The connection string of the PostgreSQL port, if it is on.', type: string}
         reason: {description: Why the caller cannot run queries., type: string}
       type: object
     SubjectDetail:

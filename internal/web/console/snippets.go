@@ -93,9 +93,9 @@ func (q *request) snippets(table, location string) []snippet {
 	}
 
 	namespace := q.Storage.Namespace + "_live"
-	return []snippet{
+	return append([]snippet{
 		{"DuckDB", fmt.Sprintf(duckDBSnippet, uri, duckDB, namespace, table, store.duckDB)},
 		{"PyIceberg", fmt.Sprintf(pyIcebergSnippet, uri, pyIceberg, namespace, table, store.pyIceberg)},
 		{"Spark", fmt.Sprintf(sparkSnippet, uri, spark, namespace, table, store.spark)},
-	}
+	}, q.psqlSnippets(table)...)
 }

@@ -27,10 +27,11 @@ const (
 )
 
 type sqlStatus struct {
-	Enabled   bool          `json:"enabled"`
-	Reason    string        `json:"reason,omitempty" doc:"Why the caller cannot run queries."`
-	Namespace string        `json:"namespace" doc:"Of the live tables, which a query names without it."`
-	Limits    engine.Limits `json:"limits"`
+	Enabled     bool          `json:"enabled"`
+	Reason      string        `json:"reason,omitempty" doc:"Why the caller cannot run queries."`
+	Namespace   string        `json:"namespace" doc:"Of the live tables, which a query names without it."`
+	Limits      engine.Limits `json:"limits"`
+	PostgresURL string        `json:"postgres_url,omitempty" doc:"The connection string of the PostgreSQL port, if it is on."`
 }
 
 type sqlRequest struct {
@@ -73,7 +74,7 @@ func sqlRoutes() []route {
 }
 
 func getSQL(q *request) (sqlStatus, error) {
-	status := sqlStatus{Namespace: q.opt.SQL.Namespace(), Limits: q.opt.SQL.Limits()}
+	status := sqlStatus{Namespace: q.opt.SQL.Namespace(), Limits: q.opt.SQL.Limits(), PostgresURL: q.postgresURL()}
 	if err := q.opt.RefuseSQL(q.ctx, isLocal(q.http)); err != nil {
 		status.Reason = err.Error()
 	} else if err := q.opt.SQL.CheckInstalled(); err != nil {

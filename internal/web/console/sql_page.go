@@ -21,11 +21,13 @@ type sqlCatalog struct {
 	ClusterID, Namespace string
 	Sources              string // a JSON array of sqlSource
 	Warning              string
+	PostgresURL          string // empty if the port is off
 }
 
 // sqlPage reads no table, so it is quick with thousands. The page asks for a table's columns when it needs them.
 func sqlPage(q *request) (*sqlCatalog, error) {
 	page := &sqlCatalog{ClusterID: q.Metadata.Cluster.ID(), Namespace: q.Storage.Namespace, Sources: "[]"}
+	page.PostgresURL = q.postgresURL()
 	if q.Storage.Tier == nil {
 		return page, nil
 	}

@@ -46,3 +46,9 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- fail "the external listener would need no login: set external.listener.sasl.enabled or external.allowAnonymous" }}
 {{- end }}
 {{- end }}
+
+{{/* The number of the PostgreSQL port, or nothing if it is off. */}}
+{{- define "korvet.postgresPort" -}}
+{{- $port := include "korvet.value" (list . "korvet.postgres.port") | int }}
+{{- if gt $port 0 }}{{ $port }}{{ end }}
+{{- end }}

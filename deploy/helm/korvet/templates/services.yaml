@@ -8,6 +8,9 @@ spec:
   ports:
     - {name: kafka, port: {{ .Values.korvet.broker.port }}}
     - {name: http, port: {{ .Values.korvet.http.port }}}
+    {{- with include "korvet.postgresPort" . }}
+    - {name: postgres, port: {{ . }}}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

@@ -97,6 +97,9 @@ spec:
           ports:
             - {name: kafka, containerPort: {{ .Values.korvet.broker.port }}}
             - {name: http, containerPort: {{ .Values.korvet.http.port }}}
+            {{- with include "korvet.postgresPort" . }}
+            - {name: postgres, containerPort: {{ . }}}
+            {{- end }}
             {{- if (.Values.external).enabled }}
             - {name: external, containerPort: {{ .Values.external.port }}}
             {{- end }}

@@ -1,0 +1,103 @@
+package dialect
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+)
+
+// rewriteCast returns the macro that takes the place of a cast, and its arguments after the operand. If DuckDB's cast
+// can stay, it makes the edits itself, and returns no macro.
+func (r *rewriter) rewriteCast(operand, target span) (macro, rest string) {
+	name := r.typeName(target.start)
+	if name == "jsonb" || r.At(target.start).Is("float") && !r.At(target.start+1).Is("(") {
+		r.replaceAt(r.lastPart(target.start), strings.TrimSuffix(name, "b"))
+	}
+
+	isText := operand.end == operand.start+1 && r.mayBeText(operand.start)
+	if r.At(target.end - 1).Is("]") {
+		if isText {
+			r.insertBefore(operand.start, " dialect_list_text(")
+			r.insertAfter(operand.start, ")")
+		}
+		return "", ""
+	}
+
+	sizes := r.typeSizes(target)
+	switch name {
+	case "numeric":
+		return r.numericMacro(operand, sizes)
+	case "text", "varchar", "bpchar":
+		if len(sizes) > 0 {
+			return "dialect_varchar", ", " + sizes[0]
+		}
+		if name == "bpchar" && !r.At(target.start).Is("bpchar") {
+			return "dialect_varchar", ", 1"
+		}
+		if !isText {
+			return "dialect_text", ""
+		}
+	case "time":
+		if target.end == target.start+1 {
+			return "dialect_time", ""
+		}
+	case "int2", "int4", "int8":
+		// DuckDB's average is a DOUBLE, whose half a cast would round to the even number.
+		if r.At(operand.start).Is("avg") && r.skipParentheses(operand.start+1) == operand.end {
+			return "dialect_round_to", ", '" + name + "'"
+		}
+	case "bytea":
+		if isText && isHexBytes(r.At(operand.start)) {
+			return "dialect_bytea", ""
+		}
+	}
+	return "", ""
+}
+
+// typeSizes returns the numbers in a type's parentheses.
+func (s syntax) typeSizes(target span) (sizes []string) {
+	for i := target.start; i < min(target.end, target.start+8); i++ {
+		if s.At(i).Class == sqltext.Number {
+			sizes = append(sizes, s.At(i).Text)
+		}
+	}
+	return sizes
+}
+
+var decimalText = regexp.MustCompile(`^[-+]?\d*\.?(\d*)$`)
+
+func (r *rewriter) numericMacro(operand span, sizes []string) (macro, rest string) {
+	if len(sizes) > 0 {
+		sizes = append(sizes, "0")
+		return "dialect_decimal", fmt.Sprintf(", %s, %s", sizes[0], sizes[1])
+	}
+
+	if operand.end == operand.start+1 {
+		text, isString := r.At(operand.start).PlainString()
+		if match := decimalText.FindStringSubmatch(text); isString && match != nil {
+			return "dialect_decimal", fmt.Sprintf(", 38, %d", len(match[1]))
+		}
+	}
+	return "dialect_numeric", ""
+}
+
+// hexBytes matches the text of a bytea. DuckDB would take only the first two digits for a byte.
+var hexBytes = regexp.MustCompile(`^\\x([[:xdigit:]]{2})*$`)
+
+func isHexBytes(l sqltext.Lexeme) bool {
+	text, isString := l.PlainString()
+	return isString && hexBytes.MatchString(text)
+}
+
+// rewriteConstant returns the macro for a constant that is compared with bytes, as in key = '\x6162'.
+func (r *rewriter) rewriteConstant(t term) (macro string) {
+	isCompared := r.At(t.start - 1).Is("= <> !=")
+	operand := r.At(t.start - 2)
+	if !t.isBare() || !isCompared || operand.Class == sqltext.Punctuation || operand.Is("text") || !isHexBytes(r.At(t.start)) {
+		return ""
+	}
+	r.insertAfter(t.start, ")")
+	return "dialect_bytea"
+}

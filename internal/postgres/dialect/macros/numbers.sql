@@ -1,0 +1,33 @@
+-- Arithmetic.
+
+-- With integer_division, the parser reads / as //. DuckDB's operators give null or infinity for a divisor of zero.
+CREATE TEMP MACRO "//"(a, b) AS
+    CASE WHEN b = 0 AND a IS NOT NULL THEN error('division by zero') ELSE system.main."//"(a, b) END;
+CREATE TEMP MACRO "%"(a, b) AS
+    CASE WHEN b = 0 AND a IS NOT NULL THEN error('division by zero') ELSE system.main."%"(a, b) END;
+CREATE TEMP MACRO postgres_mod(a, b) AS a % b;
+CREATE TEMP MACRO postgres_div(a, b) AS ((a - a % b) / b)::DECIMAL(38,0);
+
+-- In PostgreSQL the sum of integers is a bigint, and that of bigints a numeric, which decides how it is divided. DuckDB
+-- has a HUGEINT for both. So integers are summed as decimals, and decimals without a fraction as HUGEINTs. The sum's
+-- type then tells the two apart, and the common sum of bigints needs no cast for each row.
+CREATE TEMP MACRO dialect_summand(x) AS dialect_cast(x,
+    regexp_replace(regexp_replace(typeof(x), '^DECIMAL\(\d+,0\)$', 'HUGEINT'), '^(INTEGER|SMALLINT)$', 'DECIMAL(18,0)'));
+CREATE TEMP MACRO dialect_sum(total) AS dialect_cast(total,
+    replace(replace(typeof(total), 'DECIMAL(38,0)', 'BIGINT'), 'HUGEINT', 'DECIMAL(38,0)'));
+
+-- PostgreSQL rounds half of a double to the even number, and half of a numeric away from zero.
+CREATE TEMP MACRO postgres_round
+    (x) AS round(x) - CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') AND abs(x % 2) = 0.5 THEN sign(x) ELSE 0 END,
+    (x, scale) AS dialect_cast(round(dialect_push(x, scale), scale::INTEGER), 'DECIMAL(38,' || greatest(scale::INTEGER, 0) || ')');
+CREATE TEMP MACRO dialect_round_to(x, type_name) AS dialect_cast(round(x), type_name);
+CREATE TEMP MACRO postgres_trunc
+    (x) AS trunc(x),
+    (x, scale) AS dialect_cast(trunc(dialect_push(x, scale), scale::INTEGER), 'DECIMAL(38,' || greatest(scale::INTEGER, 0) || ')');
+
+CREATE TEMP MACRO postgres_width_bucket(x, low, high, buckets) AS
+    list_transform([floor((x::DOUBLE - low) * buckets / (high - low)) + 1], lambda dialect_bucket:
+        CASE WHEN dialect_bucket < 0 THEN 0 WHEN dialect_bucket > buckets THEN buckets + 1 ELSE dialect_bucket END)[1]::INTEGER;
+
+-- DuckDB would cut a percentile between two decimals to their scale.
+CREATE TEMP MACRO dialect_continuous(x) AS dialect_retype(x, 'DECIMAL.*|FLOAT', 'DOUBLE');

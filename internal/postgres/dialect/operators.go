@@ -1,0 +1,99 @@
+package dialect
+
+import (
+	"errors"
+
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+)
+
+// operators has the macros for the operators that DuckDB's parser treats specially or refuses.
+var operators = map[string]string{
+	"~": "~@", "!~": "!~@", "->": "->@", "->>": "->>@", "#>": "@->", "#>>": "@->>", "?": "@@@",
+}
+
+var errSimilar = errors.New("SIMILAR TO needs one string or parameter as its pattern, without ESCAPE: use ~ instead")
+
+func (r *rewriter) rewriteSeparator(i int) {
+	l := r.At(i)
+	next := r.At(i + 1)
+	switch {
+	case l.Class == sqltext.Operator && operators[l.Text] != "" && !next.Is("any all some"):
+		r.replaceAt(i, " "+operators[l.Text]+" ")
+	case l.Is("~ !~"):
+		r.err = errors.New("~ cannot be used with ANY or ALL: join the patterns with |")
+	case l.Is("=") && next.Is("any some") && r.isTextInParentheses(i+2):
+		r.replace(span{i, i + 2}, " =@ ")
+	case l.Is("<> !=") && next.Is("all") && r.isTextInParentheses(i+2):
+		r.replace(span{i, i + 2}, " <>@ ")
+	case l.Is("to") && r.At(i-1).Is("similar"):
+		r.rewriteSimilar(r.readTerm(i + 1))
+	}
+}
+
+// mayBeText reports whether a lexeme is a string or a parameter.
+func (s syntax) mayBeText(i int) bool {
+	return s.At(i).Class == sqltext.String || s.At(i).Class == sqltext.Parameter
+}
+
+func (s syntax) isTextInParentheses(i int) bool {
+	return s.At(i).Is("(") && s.mayBeText(i+1) && s.At(i+2).Is(")")
+}
+
+func (r *rewriter) rewriteSimilar(pattern term) {
+	next := r.At(pattern.end)
+	if !r.mayBeText(pattern.start) || next.Class == sqltext.Operator || next.Is("escape") {
+		r.err = errSimilar
+		return
+	}
+	r.insertBefore(pattern.start, " dialect_similar(")
+	r.insertAfter(pattern.end-1, ")")
+}
+
+// rewriteAmongOperators handles the first of some terms, if it is a whole operand of a subtraction or is joined to text.
+func (r *rewriter) rewriteAmongOperators(terms []term, within span) {
+	t := terms[0]
+	before := r.At(t.start - 1)
+	after := r.At(t.end)
+	if !r.mayHaveAnyType(t) || before.Is("+ - * / % ^ zone collate is not on") {
+		return
+	}
+
+	isArgument := r.At(within.start-2).Is("concat concat_ws") && before.Is("( ,") && after.Is(", )")
+	isJoined := before.Is("||") || after.Is("||")
+	isSubtraction := after.Is("-") && len(terms) > 2 && r.mayHaveAnyType(terms[2]) && !r.At(terms[2].end).Is(bindsTighterThanMinus)
+	switch {
+	case isSubtraction && r.minuses[terms[2].end]-r.minuses[t.start] <= maxMinuses:
+		r.insertBefore(t.start, " dialect_minus(")
+		r.replaceAt(t.end, ",")
+		r.insertAfter(terms[2].end-1, ")")
+	case r.joins[t.end] > r.joins[t.start]: // It is text already.
+	case isArgument, isJoined && !after.Is("+ -") && !after.Is(bindsTighterThanMinus):
+		r.insertBefore(t.start, " dialect_joinable(")
+		r.insertAfter(t.end-1, ")")
+	}
+}
+
+const (
+	bindsTighterThanMinus = "* / % ^ at collate"
+	// maxMinuses bounds the nesting of dialect_minus, which DuckDB expands into four copies of its operands. A longer
+	// formula hardly is the difference of two moments.
+	maxMinuses = 4
+)
+
+// countBefore returns for each index how many of the lexemes before it are in a list.
+func countBefore(query sqltext.Lexemes, list string) []int {
+	counts := make([]int, len(query)+1)
+	for i, l := range query {
+		counts[i+1] = counts[i]
+		if l.Is(list) {
+			counts[i+1]++
+		}
+	}
+	return counts
+}
+
+// mayHaveAnyType reports whether a term is an operand other than a number, a string or an interval.
+func (s syntax) mayHaveAnyType(t term) bool {
+	isLiteral := t.kind == constant && t.isBare() && s.At(t.start).Class != sqltext.Parameter
+	return t.kind != separator && !isLiteral && !s.At(t.start).Is("interval null")
+}

@@ -37,7 +37,7 @@ func (r *rewriter) rewriteCast(operand, target span) (macro, rest string) {
 			return "dialect_varchar", ", 1"
 		}
 		if !isText {
-			return "dialect_text", ""
+			return r.formFor(operand, "dialect_text"), ""
 		}
 	case "time":
 		if target.end == target.start+1 {
@@ -54,6 +54,17 @@ func (r *rewriter) rewriteCast(operand, target span) (macro, rest string) {
 		}
 	}
 	return "", ""
+}
+
+// formFor chooses between a macro that is free for each row, and its form that DuckDB plans quickly for any operand.
+func (s syntax) formFor(operand span, macro string) string {
+	for s.At(operand.start).Is("(") && s.partners[operand.start] == operand.end-1 {
+		operand = s.inside(operand.start)
+	}
+	if s.lastPart(operand.start) == operand.end-1 {
+		return macro
+	}
+	return macro + "_once"
 }
 
 // typeSizes returns the numbers in a type's parentheses.

@@ -49,10 +49,10 @@ func TestNameColumnsAddsPostgreSQLsNames(t *testing.T) {
 
 var rewrites = [][2]string{
 	{`SELECT a~'~', "a~b"->>'->'`, `SELECT a ~@ '~', "a~b" ->>@ '->'`},
-	{`SELECT -t.a[1]::numeric::text`, `SELECT -dialect_text(dialect_numeric(t.a[1]))`},
+	{`SELECT -t.a[1]::numeric::text`, `SELECT -dialect_text_once(dialect_numeric(t.a[1]))`},
 	{`SELECT sum(DISTINCT a::float) OVER w::char(2)`, `SELECT dialect_varchar(dialect_sum(sum(DISTINCT dialect_summand(a::float8)) OVER w), 2)`},
-	{`SELECT CASE WHEN (a)::text = '' THEN 1 END::text`, `SELECT dialect_text(CASE WHEN dialect_text((a)) = '' THEN 1 END)`},
-	{`SELECT CAST('{1}' AS int[])::text`, `SELECT dialect_text(CAST(dialect_list_text('{1}') AS int[]))`},
+	{`SELECT CASE WHEN (a)::text = '' THEN 1 END::text`, `SELECT dialect_text_once(CASE WHEN dialect_text((a)) = '' THEN 1 END)`},
+	{`SELECT CAST('{1}' AS int[])::text`, `SELECT dialect_text_once(CAST(dialect_list_text('{1}') AS int[]))`},
 	{`SELECT a - b - c, a - b * c, a - 1`, `SELECT dialect_minus(a, b) - c, a - b * c, a - 1`},
 	{`SELECT 1 FROM t, generate_series(1, 2) g`, `SELECT 1 FROM t, unnest(postgres_generate_series(1, 2)) g("g")`},
 	{`WITH round(a) AS (SELECT 1) SELECT s.round(a) FROM round AS length(a)`, ``},

@@ -66,9 +66,8 @@ func (r *rewriter) rewriteAmongOperators(terms []term, within span) {
 		r.insertBefore(t.start, " dialect_minus(")
 		r.replaceAt(t.end, ",")
 		r.insertAfter(terms[2].end-1, ")")
-	case r.joins[t.end] > r.joins[t.start]: // It is text already.
 	case isArgument, isJoined && !after.Is("+ -") && !after.Is(bindsTighterThanMinus):
-		r.insertBefore(t.start, " dialect_joinable(")
+		r.insertBefore(t.start, " "+r.formFor(t.span, "dialect_joinable")+"(")
 		r.insertAfter(t.end-1, ")")
 	}
 }

@@ -37,7 +37,6 @@ func Rewrite(query sqltext.Lexemes) ([]sqltext.Edit, error) {
 
 	r := rewriter{editor: editor{syntax: s}, ownersOfValue: map[string]bool{}}
 	r.minuses = countBefore(query, "-")
-	r.joins = countBefore(query, "|| concat concat_ws")
 	r.numerics = countBefore(query, "/ avg numeric decimal")
 	for i, l := range query {
 		if l.Name() == "value" && query.At(i-1).Is(".") {
@@ -56,7 +55,7 @@ type rewriter struct {
 	editor
 	err error
 	// These count lexemes up to each index. Numerics are those that can make a DOUBLE of PostgreSQL's numeric.
-	minuses, joins, numerics []int
+	minuses, numerics []int
 	// ownersOfValue has each x for which the query has x.value.
 	ownersOfValue map[string]bool
 }

@@ -1,20 +1,21 @@
 -- Arithmetic.
 
--- With integer_division, the parser reads / as //. DuckDB's operators give null or infinity for a divisor of zero.
+-- With integer_division, the parser reads / as //. The macros are parsed before that setting applies, so their own /
+-- always gives a fraction. DuckDB's operators give null or infinity for a divisor of zero.
 CREATE TEMP MACRO "//"(a, b) AS
     CASE WHEN b = 0 AND a IS NOT NULL THEN error('division by zero') ELSE system.main."//"(a, b) END;
 CREATE TEMP MACRO "%"(a, b) AS
     CASE WHEN b = 0 AND a IS NOT NULL THEN error('division by zero') ELSE system.main."%"(a, b) END;
 CREATE TEMP MACRO postgres_mod(a, b) AS a % b;
-CREATE TEMP MACRO postgres_div(a, b) AS ((a - a % b) / b)::DECIMAL(38,0);
+CREATE TEMP MACRO postgres_div(a, b) AS ((a - a % b) // b)::DECIMAL(38,0);
 
 -- In PostgreSQL the sum of integers is a bigint, and that of bigints a numeric, which decides how it is divided. DuckDB
 -- has a HUGEINT for both. So integers are summed as decimals, and decimals without a fraction as HUGEINTs. The sum's
 -- type then tells the two apart, and the common sum of bigints needs no cast for each row.
 CREATE TEMP MACRO dialect_summand(x) AS dialect_cast(x,
     regexp_replace(regexp_replace(typeof(x), '^DECIMAL\(\d+,0\)$', 'HUGEINT'), '^(INTEGER|SMALLINT)$', 'DECIMAL(18,0)'));
-CREATE TEMP MACRO dialect_sum(total) AS dialect_cast(total,
-    replace(replace(typeof(total), 'DECIMAL(38,0)', 'BIGINT'), 'HUGEINT', 'DECIMAL(38,0)'));
+CREATE TEMP MACRO dialect_sum(total) AS list_transform([total], lambda once:
+    dialect_cast(once, replace(replace(typeof(once), 'DECIMAL(38,0)', 'BIGINT'), 'HUGEINT', 'DECIMAL(38,0)')))[1];
 
 -- PostgreSQL rounds half of a double to the even number, and half of a numeric away from zero.
 CREATE TEMP MACRO postgres_round

@@ -71,7 +71,7 @@ CREATE TEMP MACRO postgres_initcap(text) AS list_reduce(
     lambda joined, word: joined || word, '');
 
 -- DuckDB's format has other placeholders, and would return these as they are.
-CREATE TEMP MACRO dialect_argument(x) AS coalesce(dialect_text(x), '');
+CREATE TEMP MACRO dialect_argument(x) AS coalesce(dialect_text_once(x), '');
 CREATE TEMP MACRO postgres_format(template, a := '', b := '', c := '', d := '', e := '') AS
     printf(template, dialect_argument(a), dialect_argument(b), dialect_argument(c), dialect_argument(d), dialect_argument(e));
 

@@ -2,6 +2,9 @@
 --
 -- No macro has typed overloads, because DuckDB cannot choose among them for an aggregate or a correlated column. They
 -- test typeof instead. That is a constant, so the optimizer removes the other branches.
+--
+-- DuckDB binds an argument once for each use in a macro, so the time to plan nested macros multiplies. Passing the
+-- argument through a lambda avoids that, but costs a little for each row. The macros that end in _once do so.
 
 -- Casts only if the name of the present type matches a pattern.
 CREATE TEMP MACRO dialect_retype(x, pattern, type_name) AS
@@ -21,12 +24,8 @@ CREATE TEMP MACRO dialect_push(x, scale) AS list_transform([x], lambda pushed: C
 CREATE TEMP MACRO dialect_decimal(x, digits, scale) AS
     dialect_cast(dialect_push(x, scale), 'DECIMAL(' || digits || ',' || scale || ')');
 
--- Turns DuckDB's text of a value into PostgreSQL's.
-CREATE TEMP MACRO dialect_reword(text, type_name) AS CASE
-    WHEN type_name IN ('DOUBLE', 'FLOAT')
-    THEN replace(replace(regexp_replace(text, '\.0$', ''), 'inf', 'Infinity'), 'nan', 'NaN')
-    WHEN type_name = 'INTERVAL' THEN replace(text, 'month', 'mon')
-    ELSE text END;
+CREATE TEMP MACRO dialect_float_text(x) AS
+    replace(replace(regexp_replace(x::VARCHAR, '\.0$', ''), 'inf', 'Infinity'), 'nan', 'NaN');
 
 CREATE TEMP MACRO dialect_quote_element(text) AS CASE
     WHEN regexp_matches(text, '(?i)^(null)?$|[\s{},"\\]') THEN '"' || regexp_replace(text, '["\\]', '\\\0', 'g') || '"'
@@ -39,17 +38,20 @@ CREATE TEMP MACRO dialect_text(x) AS CASE
     WHEN suffix(typeof(x), ']') THEN '{' || list_reduce(
         list_transform(x::VARCHAR[], lambda element: dialect_quote_element(element)),
         lambda joined, element: joined || ',' || element, '')[2:] || '}'
-    ELSE dialect_reword(x::VARCHAR, typeof(x)) END;
+    WHEN typeof(x) IN ('DOUBLE', 'FLOAT') THEN dialect_float_text(x)
+    WHEN typeof(x) = 'INTERVAL' THEN replace(x::VARCHAR, 'month', 'mon')
+    ELSE x::VARCHAR END;
 
-CREATE TEMP MACRO dialect_varchar(x, length) AS left(dialect_text(x), length);
+CREATE TEMP MACRO dialect_text_once(x) AS list_transform([x], lambda once: dialect_text(once))[1];
+CREATE TEMP MACRO dialect_varchar(x, length) AS left(dialect_text_once(x), length);
 
-CREATE TEMP MACRO dialect_joined_type(x) AS regexp_replace(typeof(x), '^(DOUBLE|FLOAT)$', 'VARCHAR');
-
--- An operand of || or concat. DuckDB would join two JSON values as text, where PostgreSQL merges them.
+-- An operand of || or concat, which may also be an array or bytes. DuckDB would join JSON values as text, where
+-- PostgreSQL merges them.
 CREATE TEMP MACRO dialect_joinable(x) AS CASE
     WHEN typeof(x) = 'JSON' THEN error('JSON values cannot be joined or merged: cast them to text')
-    WHEN typeof(x) IN ('DOUBLE', 'FLOAT') THEN dialect_cast(dialect_reword(x::VARCHAR, 'DOUBLE'), dialect_joined_type(x))
-    ELSE dialect_cast(x, dialect_joined_type(x)) END;
+    WHEN typeof(x) IN ('DOUBLE', 'FLOAT') THEN cast_to_type(dialect_float_text(x), dialect_retype(x, 'DOUBLE|FLOAT', 'VARCHAR'))
+    ELSE dialect_retype(x, 'DOUBLE|FLOAT', 'VARCHAR') END;
+CREATE TEMP MACRO dialect_joinable_once(x) AS list_transform([x], lambda once: dialect_joinable(once))[1];
 
 CREATE TEMP MACRO dialect_time(x) AS dialect_retype(x, 'TIMESTAMP WITH TIME ZONE', 'TIMESTAMP')::TIME;
 

@@ -46,6 +46,13 @@ func Python(t testing.TB) string {
 	return filepath.Join(install(t, "readers", "engines"), "python", "bin", "python")
 }
 
+// PostgresClient installs some of PostgreSQL's clients, and returns their folder. test/postgres/clients/install.sh has
+// the names.
+func PostgresClient(t testing.TB, name string) string {
+	t.Helper()
+	return install(t, "postgres/clients", name)
+}
+
 // Debezium installs PostgreSQL and Debezium's connector for it. It returns a folder with the links and jars that
 // test/readers/install.sh describes.
 func Debezium(t testing.TB) string {

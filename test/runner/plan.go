@@ -94,7 +94,7 @@ func onOtherRedis() []selection {
 }
 
 // heavy matches the names of the jobs that start a JVM, a browser, a compiler or Kubernetes.
-var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|suites|tools)\b|` +
+var heavy = regexp.MustCompile(`^test/(clients|console|ecosystem|install|postgres/clients|suites|tools)\b|` +
 	`Debezium|HDFS|InARESTCatalog|EnginesCommitContinuously|OnKubernetes \(long\)`)
 
 // alone matches the names of the jobs that saturate a broker with default timeouts, and so need the whole machine.

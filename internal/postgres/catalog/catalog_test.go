@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -107,6 +108,7 @@ func TestOnlyTheColumnsThatAQueryCanShowAreLoaded(t *testing.T) {
 		list = "SELECT 1 FROM information_schema.columns c WHERE table_schema = 'public' AND "
 	)
 	oid := numberTables([]string{"trips"})[1].OID
+	parameters := []string{"trips", string(binary.BigEndian.AppendUint32(nil, uint32(oid))), "\x00\x00\x00\x01an array"}
 
 	for query, want := range map[string]string{
 		"SELECT * FROM pg_class": "",
@@ -114,7 +116,9 @@ func TestOnlyTheColumnsThatAQueryCanShowAreLoaded(t *testing.T) {
 		"SELECT 1 FROM pg_attribute, pg_attribute b, pg_constraint WHERE contype = 'f'":     "",
 
 		list + "c.table_name = $1::text":                       "trips",
-		list + "table_name = $2":                               "",
+		"SELECT 1 FROM pg_attribute WHERE attrelid = $2":       "copied.trips",
+		list + "table_name = ANY ($3)":                         live,
+		list + "table_name = $4":                               "",
 		list + "table_name IN ('trips', 'city');":              "city trips",
 		list + "table_name = ANY ('{trips,city}')":             "city trips",
 		list + "table_name LIKE 'tri_%'":                       "tri_ps trips",
@@ -139,7 +143,7 @@ func TestOnlyTheColumnsThatAQueryCanShowAreLoaded(t *testing.T) {
 		"SELECT 1 FROM pg_attribute a JOIN pg_attribute b USING (attname) WHERE a.attrelid = 1":       all,
 	} {
 		s := newSource()
-		if _, err := Variables(t.Context(), s, session, sqltext.Lex(query), []string{"trips"}); err != nil {
+		if _, err := Variables(t.Context(), s, session, sqltext.Lex(query), parameters); err != nil {
 			t.Errorf("%s: %v", query, err)
 		}
 		if got := s.loadedTables(); got != want {

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"encoding/binary"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -38,6 +40,15 @@ func (c *conditions) comparison(l sqltext.Lexemes) filter {
 	// A value may be a qualified name for a cast or a function, or an array. Its parts include all that can match.
 	parts := map[string]bool{}
 	for _, value := range values {
+		// A parameter may be in the binary format, in which an array has NUL bytes.
+		switch {
+		case len(value) == 4:
+			parts[fmt.Sprint(binary.BigEndian.Uint32([]byte(value)))] = true
+		case len(value) == 8:
+			parts[fmt.Sprint(binary.BigEndian.Uint64([]byte(value)))] = true
+		case strings.ContainsRune(value, 0):
+			return everyTable
+		}
 		for part := range strings.FieldsFuncSeq(value, func(r rune) bool { return strings.ContainsRune(`.,{}[]"' `, r) }) {
 			parts[strings.ToLower(part)] = true
 		}

@@ -53,7 +53,7 @@ func needAt(query sqltext.Lexemes, i int) need {
 }
 
 // Variables returns the values of the DuckDB variables that Setup's objects read in a query. It takes the query as the
-// client wrote it, and the text of its parameters. It asks the source only for what the query may show.
+// client wrote it, and its parameters as they were sent. It asks the source only for what the query may show.
 func Variables(
 	ctx context.Context, source Source, session Session, query sqltext.Lexemes, parameters []string,
 ) (map[string]string, error) {

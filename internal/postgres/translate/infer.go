@@ -88,7 +88,7 @@ func (in *inference) typeAt(i int, brackets []int) (types.Type, error) {
 		return types.Text(), nil
 	case before.Is("select") && after.Class == 0:
 		return types.Text(), nil
-	case before.Is(arithmetic):
+	case before.Is("* / %"), before.Is(arithmetic) && !after.Is("* / %"):
 		return in.operandType(i, before)
 	case after.Is(arithmetic):
 		return in.operandType(i, after)

@@ -37,7 +37,7 @@ func (t Type) decodeArray(data []byte, isBinary bool) (engine.Value, error) {
 	if isBinary {
 		elements, err = splitBinaryArray(data)
 	} else {
-		elements, err = SplitTextArray(string(data))
+		elements, err = splitTextArray(string(data))
 	}
 	if err != nil {
 		return engine.Value{}, err

@@ -6,9 +6,8 @@ import (
 	"encoding/hex"
 	"math"
 	"strconv"
+	"strings"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // codec turns the cells of a result into PostgreSQL's two forms. The text forms are written here, since pgtype's are
@@ -96,13 +95,44 @@ var numericCodec = codec{
 		}
 		return append(dst, digits...), nil
 	},
-	binary: func(dst, cell []byte) ([]byte, error) {
-		var n pgtype.Numeric
-		if err := n.Scan(string(cell)); err != nil {
+	binary: func(dst, cell []byte) ([]byte, error) { return appendNumeric(dst, string(cell)) },
+}
+
+// appendNumeric writes a decimal in groups of four digits. Like PostgreSQL, and unlike pgtype, it leaves out the
+// groups of zeros at both ends.
+func appendNumeric(dst []byte, text string) ([]byte, error) {
+	const groupDigits, negative = 4, 0x4000
+	text, isNegative := strings.CutPrefix(text, "-")
+	whole, fraction, _ := strings.Cut(text, ".")
+	digits := "000"[:-len(whole)&3] + whole + fraction + "000"[:-len(fraction)&3]
+
+	weight := (len(whole)+3)/groupDigits - 1
+	for strings.HasPrefix(digits, "0000") {
+		digits = digits[groupDigits:]
+		weight--
+	}
+	for strings.HasSuffix(digits, "0000") {
+		digits = digits[:len(digits)-groupDigits]
+	}
+
+	sign := 0
+	if digits == "" {
+		weight = 0
+	} else if isNegative {
+		sign = negative
+	}
+	for _, field := range []int{len(digits) / groupDigits, weight, sign, len(fraction)} {
+		dst = binary.BigEndian.AppendUint16(dst, uint16(field))
+	}
+
+	for ; digits != ""; digits = digits[groupDigits:] {
+		group, err := strconv.ParseUint(digits[:groupDigits], 10, 16)
+		if err != nil {
 			return dst, err
 		}
-		return pgtype.NumericCodec{}.PlanEncode(nil, pgtype.NumericOID, pgtype.BinaryFormatCode, n).Encode(n, dst)
-	},
+		dst = binary.BigEndian.AppendUint16(dst, uint16(group))
+	}
+	return dst, nil
 }
 
 func floatCodec(bits int) *codec {
@@ -122,8 +152,8 @@ func floatCodec(bits int) *codec {
 }
 
 func parseFloat(cell []byte, bits int) (float64, error) {
-	if string(cell) == "-nan" {
-		return math.NaN(), nil
+	if string(cell) == "nan" || string(cell) == "-nan" {
+		return math.Float64frombits(0x7ff8 << 48), nil // PostgreSQL's NaN, whose bits differ from Go's
 	}
 	return strconv.ParseFloat(string(cell), bits)
 }

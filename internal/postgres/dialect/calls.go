@@ -2,6 +2,8 @@ package dialect
 
 import (
 	"cmp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -30,6 +32,11 @@ func (r *rewriter) rewriteCall(t term, isTable bool) (outer string) {
 	}
 
 	name := strings.Replace(r.At(t.name).Name(), "jsonb", "json", 1)
+	if name == "generate_series" && isTable && r.hasLargeNumber(t) {
+		// DuckDB's own series is of bigints, but does not have to fit into memory.
+		r.nameTableColumn(t, "")
+		return ""
+	}
 	if function := r.chooseFunction(name, t); function != "" {
 		r.replaceAt(t.name, function)
 	}
@@ -40,6 +47,8 @@ func (r *rewriter) rewriteCall(t term, isTable bool) (outer string) {
 		outer = "unnest"
 	case name == "json_agg":
 		outer = "to_json"
+	case name == "corr", name == "regr_slope", name == "regr_intercept":
+		outer = "dialect_null_for_nan"
 	case name == "sum":
 		outer = r.rewriteSummand(t)
 	case name == "extract", name == "substring":
@@ -57,15 +66,22 @@ func (r *rewriter) rewriteCall(t term, isTable bool) (outer string) {
 	return outer
 }
 
+func (s syntax) hasLargeNumber(call term) bool {
+	return slices.ContainsFunc(s.terms(s.inside(call.name+1)), func(argument term) bool {
+		number, _ := strconv.ParseFloat(s.At(argument.start).Text, 64)
+		return argument.kind == constant && number >= 1e6
+	})
+}
+
 // chooseFunction returns "" if the call keeps its function.
 func (r *rewriter) chooseFunction(name string, t term) string {
 	switch {
-	case name == "extract" && r.At(t.end).Is("/") && t.isBare():
+	case name == "extract" && r.At(t.name+2).Is("epoch") && r.At(t.coreEnd).Is("/"):
 		// The quotient is a DOUBLE anyway, and dashboards compute it for each row.
 		return macroPrefix + "date_part"
 	case name == "round" && r.numerics[t.coreEnd] > r.numerics[t.start] && r.find(r.terms(r.inside(t.name+1)), ",") < 0:
-		// The argument is likely a DOUBLE that stands for a numeric, and DuckDB rounds it like one.
-		return ""
+		// The argument is likely a DOUBLE that stands for a numeric.
+		return "dialect_round_away"
 	case replacedFunctions()[name]:
 		return macroPrefix + name
 	}

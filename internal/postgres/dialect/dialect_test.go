@@ -34,6 +34,7 @@ var namings = [][2]string{
 	{`SELECT CASE WHEN a THEN t.end END -- note`, `SELECT CASE WHEN a THEN t.end END AS "case"`},
 	{`SELECT 1 AS from, 2 AS case`, ``},
 	{`SELECT *, t.*, (s).*, t.a, current_date, * EXCLUDE (a), COLUMNS('a') + 1, n: 1 FROM t`, ``},
+	{`SELECT a FROM t, LATERAL (SELECT a::text) x WHERE EXISTS (SELECT a::text FROM u)`, ``},
 	{`SELECT a +`, ``},
 	{`SELECT (1`, ``},
 }
@@ -55,6 +56,7 @@ var rewrites = [][2]string{
 	{`SELECT CAST('{1}' AS int[])::text`, `SELECT dialect_text_once(CAST(dialect_list_text('{1}') AS int[]))`},
 	{`SELECT a - b - c, a - b * c, a - 1`, `SELECT dialect_minus(a, b) - c, a - b * c, a - 1`},
 	{`SELECT 1 FROM t, generate_series(1, 2) g`, `SELECT 1 FROM t, unnest(postgres_generate_series(1, 2)) g("g")`},
+	{`SELECT 1 FROM generate_series(1, 9000000000) g`, `SELECT 1 FROM generate_series(1, 9000000000) g("g")`},
 	{`WITH round(a) AS (SELECT 1) SELECT s.round(a) FROM round AS length(a)`, ``},
 	{`SELECT a FROM t WHERE b = 'x' AND c BETWEEN $1 AND $2 AND d LIKE 'a%'`, ``},
 }

@@ -3,6 +3,7 @@ package dialect
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
@@ -42,7 +43,13 @@ func (n *namer) nameWithin(within span) {
 		}
 	}
 
+	// DuckDB would take a column of the outer query for a reference to the alias of the same name.
 	terms := n.terms(within)
+	owner := n.At(within.start - 2)
+	if owner.Is("exists") || owner.Is("lateral") && n.find(terms, "from") < 0 {
+		return
+	}
+
 	for i, t := range terms {
 		if !n.At(t.start).Is("select") {
 			continue
@@ -93,10 +100,14 @@ func (n *namer) nameItem(item []term) string {
 	name, _ := n.nameOf(item)
 	isColumn := len(item) == 1 && last.kind == reference && last.isBare() && !lexeme.Is("null true false")
 	isUnfinished := last.kind == separator && !lexeme.Is("isnull notnull")
-	if !isColumn && !isUnfinished && !n.isSpecial(item) && !lexeme.Is(valueKeywords) && len(name) <= maxNameBytes {
+	if !isColumn && !isUnfinished && !n.isSpecial(item) && isSafeAlias(name) {
 		n.insertAfter(last.end-1, " AS "+sqltext.Identifier(name)+" ")
 	}
 	return name
+}
+
+func isSafeAlias(name string) bool {
+	return len(name) <= maxNameBytes && !slices.Contains(strings.Fields(valueKeywords), name)
 }
 
 func (n *namer) endsWithAlias(item []term) bool {

@@ -21,10 +21,10 @@ func (r *rewriter) rewriteSeparator(i int) {
 		r.replaceAt(i, " "+operators[l.Text]+" ")
 	case l.Is("~ !~"):
 		r.err = errors.New("~ cannot be used with ANY or ALL: join the patterns with |")
-	case l.Is("=") && next.Is("any some") && r.isTextInParentheses(i+2):
-		r.replace(span{i, i + 2}, " =@ ")
-	case l.Is("<> !=") && next.Is("all") && r.isTextInParentheses(i+2):
-		r.replace(span{i, i + 2}, " <>@ ")
+	case l.Is("=") && next.Is("any some"):
+		r.rewriteMembership(i, "=@")
+	case l.Is("<> !=") && next.Is("all"):
+		r.rewriteMembership(i, "<>@")
 	case l.Is("to") && r.At(i-1).Is("similar"):
 		r.rewriteSimilar(r.readTerm(i + 1))
 	}
@@ -35,8 +35,16 @@ func (s syntax) mayBeText(i int) bool {
 	return s.At(i).Class == sqltext.String || s.At(i).Class == sqltext.Parameter
 }
 
-func (s syntax) isTextInParentheses(i int) bool {
-	return s.At(i).Is("(") && s.mayBeText(i+1) && s.At(i+2).Is(")")
+// rewriteMembership handles = ANY and <> ALL with a constant, which may be text, or a column, which may be null.
+func (r *rewriter) rewriteMembership(i int, operator string) {
+	array := i + 3
+	switch {
+	case !r.At(array - 1).Is("("):
+	case r.mayBeText(array) && r.At(array+1).Is(")"):
+		r.replace(span{i, i + 2}, " "+operator+"@ ")
+	case r.isName(array) && r.At(r.lastPart(array)+1).Is(")"):
+		r.replace(span{i, i + 2}, " "+operator+" ")
+	}
 }
 
 func (r *rewriter) rewriteSimilar(pattern term) {
@@ -54,7 +62,7 @@ func (r *rewriter) rewriteAmongOperators(terms []term, within span) {
 	t := terms[0]
 	before := r.At(t.start - 1)
 	after := r.At(t.end)
-	if !r.mayHaveAnyType(t) || before.Is("+ - * / % ^ zone collate is not on") {
+	if !r.mayHaveAnyType(t) || before.Is("+ - * / % ^ zone collate") || before.Is("on") && r.At(t.start-2).Is("distinct") {
 		return
 	}
 

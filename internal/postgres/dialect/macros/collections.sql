@@ -1,14 +1,17 @@
 -- Arrays and JSON. DuckDB's JSON functions also take structs, maps and lists.
 
--- x = ANY (array) and x <> ALL (array) for a constant, which may be the text of an array of x's type.
-CREATE TEMP MACRO dialect_array_for(x, elements) AS cast_to_type(dialect_list_text(elements), dialect_cast(elements,
-    CASE WHEN typeof(elements) IN ('VARCHAR', '"NULL"') THEN typeof(x) || '[]' ELSE typeof(elements) END));
-CREATE TEMP MACRO dialect_is_among(x, elements) AS CASE
+-- x = ANY (array) and x <> ALL (array). DuckDB would take a null for an empty array.
+CREATE TEMP MACRO "=@"(x, elements) AS CASE
     WHEN len(elements) = 0 THEN false
     WHEN list_count(elements) < len(elements) THEN list_contains(elements, x) OR NULL
     ELSE list_contains(elements, x) END;
-CREATE TEMP MACRO "=@"(x, elements) AS dialect_is_among(x, dialect_array_for(x, elements));
 CREATE TEMP MACRO "<>@"(x, elements) AS NOT (x =@ elements);
+
+-- The same for a constant, which may be the text of an array of x's type.
+CREATE TEMP MACRO dialect_array_for(x, elements) AS cast_to_type(dialect_list_text(elements), dialect_cast(elements,
+    CASE WHEN typeof(elements) IN ('VARCHAR', '"NULL"') THEN typeof(x) || '[]' ELSE typeof(elements) END));
+CREATE TEMP MACRO "=@@"(x, elements) AS x =@ dialect_array_for(x, elements);
+CREATE TEMP MACRO "<>@@"(x, elements) AS NOT (x =@@ elements);
 
 CREATE TEMP MACRO postgres_array_length(elements, dimension) AS nullif(array_length(elements, dimension), 0)::INTEGER;
 CREATE TEMP MACRO postgres_cardinality(elements) AS len(elements)::INTEGER;

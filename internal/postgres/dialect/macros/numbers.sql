@@ -17,18 +17,25 @@ CREATE TEMP MACRO dialect_summand(x) AS dialect_cast(x,
 CREATE TEMP MACRO dialect_sum(total) AS list_transform([total], lambda once:
     dialect_cast(once, replace(replace(typeof(once), 'DECIMAL(38,0)', 'BIGINT'), 'HUGEINT', 'DECIMAL(38,0)')))[1];
 
+-- Like floor, these give a double for an integer.
+CREATE TEMP MACRO postgres_sign(x) AS cast_to_type(sign(x), floor(x));
+CREATE TEMP MACRO dialect_round_away(x) AS cast_to_type(round(x), floor(x));
+
 -- PostgreSQL rounds half of a double to the even number, and half of a numeric away from zero.
 CREATE TEMP MACRO postgres_round
-    (x) AS round(x) - CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') AND abs(x % 2) = 0.5 THEN sign(x) ELSE 0 END,
+    (x) AS dialect_round_away(x) - CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') AND abs(x % 2) = 0.5 THEN sign(x) ELSE 0 END,
     (x, scale) AS dialect_cast(round(dialect_push(x, scale), scale::INTEGER), 'DECIMAL(38,' || greatest(scale::INTEGER, 0) || ')');
 CREATE TEMP MACRO dialect_round_to(x, type_name) AS dialect_cast(round(x), type_name);
 CREATE TEMP MACRO postgres_trunc
-    (x) AS trunc(x),
+    (x) AS cast_to_type(trunc(x), floor(x)),
     (x, scale) AS dialect_cast(trunc(dialect_push(x, scale), scale::INTEGER), 'DECIMAL(38,' || greatest(scale::INTEGER, 0) || ')');
 
 CREATE TEMP MACRO postgres_width_bucket(x, low, high, buckets) AS
     list_transform([floor((x::DOUBLE - low) * buckets / (high - low)) + 1], lambda dialect_bucket:
         CASE WHEN dialect_bucket < 0 THEN 0 WHEN dialect_bucket > buckets THEN buckets + 1 ELSE dialect_bucket END)[1]::INTEGER;
+
+-- For the statistics of a constant column.
+CREATE TEMP MACRO dialect_null_for_nan(x) AS nullif(x, 'NaN'::DOUBLE);
 
 -- DuckDB would cut a percentile between two decimals to their scale.
 CREATE TEMP MACRO dialect_continuous(x) AS dialect_retype(x, 'DECIMAL.*|FLOAT', 'DOUBLE');

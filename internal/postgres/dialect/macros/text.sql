@@ -64,6 +64,7 @@ CREATE TEMP MACRO postgres_strpos(text, part) AS strpos(text, part)::INTEGER;
 CREATE TEMP MACRO postgres_lpad(text, length) AS lpad(text, length::INTEGER, ' '), (text, length, fill) AS lpad(text, length::INTEGER, fill);
 CREATE TEMP MACRO postgres_rpad(text, length) AS rpad(text, length::INTEGER, ' '), (text, length, fill) AS rpad(text, length::INTEGER, fill);
 CREATE TEMP MACRO postgres_btrim(text) AS trim(text, ' '), (text, characters) AS trim(text, characters);
+CREATE TEMP MACRO postgres_sha256(bytes) AS unhex(sha256(bytes));
 CREATE TEMP MACRO postgres_to_hex(number) AS lower(to_hex(number));
 
 CREATE TEMP MACRO postgres_initcap(text) AS list_reduce(

@@ -60,6 +60,12 @@ func Debezium(t testing.TB) string {
 	return install(t, "readers", "debezium")
 }
 
+// PostgreSQL installs PostgreSQL's server, and returns a folder with a link to its programs.
+func PostgreSQL(t testing.TB) string {
+	t.Helper()
+	return install(t, "readers", "postgres")
+}
+
 // KafkaClassPath installs Apache Kafka with Connect and its tools, and returns their class path.
 func KafkaClassPath(t testing.TB) string {
 	t.Helper()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# install.sh engines|cli|data|serializers|spark|trino|rest|debezium: brings the engines that the tests of this folder run, in the versions pinned beside it, and prints the folder they are
+# install.sh engines|cli|data|serializers|spark|trino|rest|debezium|postgres: brings the engines that the tests of this folder run, in the versions pinned beside it, and prints the folder they are
 # in as the last line: python/ is a virtual environment, jars/ what Spark loads, trino/ a Trino server, rest/ a REST catalog,
 # debezium/ its engine, postgres a link to PostgreSQL's programs, cli/ a home folder with DuckDB's shell in bin/,
 # duckdb/ a value for korvet.sql.duckdb-dir.
@@ -115,6 +115,7 @@ case ${1:-} in
     once "debezium-$(sha256sum < "$here/java/debezium/pom.xml" | cut -c1-12)" install_debezium
     link_postgres
     ;;
+  postgres) link_postgres ;;
   rest)
     need java default-jre-headless
     once "rest-$(sha256sum < "$here/java/rest.xml" | cut -c1-12)" install_rest
@@ -124,6 +125,6 @@ case ${1:-} in
     once long pip_install requirements-long.txt
     if [[ $1 == spark ]]; then once jars install_jars; else once trino install_trino; fi
     ;;
-  *) echo "usage: install.sh engines|cli|data|serializers|spark|trino|rest|debezium" >&2; exit 2 ;;
+  *) echo "usage: install.sh engines|cli|data|serializers|spark|trino|rest|debezium|postgres" >&2; exit 2 ;;
 esac
 echo "$dir"

@@ -1,4 +1,4 @@
-// Package postgres runs PostgreSQL for the tests of Debezium.
+// Package postgres runs PostgreSQL for the tests of Debezium, and to compare korvet with it.
 package postgres
 
 import (
@@ -23,28 +23,19 @@ type Server struct {
 	Port string
 }
 
-// Start runs a server until the test ends. home is the folder that `test/readers/install.sh debezium` prints.
+// Start runs a server until the test ends. home is the folder that `test/readers/install.sh postgres` prints.
 func Start(t *testing.T, home string) Server {
 	t.Helper()
-	bin, err := filepath.EvalSymlinks(filepath.Join(home, "postgres"))
+	dir, err := os.MkdirTemp("", "postgres") // another user cannot enter t.TempDir
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Server{Bin: bin, Port: strconv.Itoa(redistest.FreePort(t))}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 
-	dir, attributes := dataDir(t)
-	command := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(bin, name), append(args, "-D", dir)...)
-		cmd.Dir = dir
-		cmd.SysProcAttr = attributes
-		return cmd
+	s, server, err := Prepare(home, dir, redistest.FreePort(t))
+	if err != nil {
+		t.Fatal(err)
 	}
-	initdb := command("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--no-locale")
-	if out, err := initdb.CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
-	}
-
-	server := command("postgres", "-F", "-h", "127.0.0.1", "-p", s.Port, "-k", "", "-c", "wal_level=logical")
 	program.Start(t, server)
 	t.Cleanup(func() { _ = server.Process.Signal(syscall.SIGQUIT) }) // SIGTERM alone would wait for all clients
 	program.Await(t, func() error {
@@ -54,29 +45,49 @@ func Start(t *testing.T, home string) Server {
 	return s
 }
 
-// dataDir returns an empty folder, and the attributes of a process that owns it. PostgreSQL refuses to run as root.
-func dataDir(t *testing.T) (string, *syscall.SysProcAttr) {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "postgres") // another user cannot enter t.TempDir
+// Prepare creates a database in an empty folder, and returns the command that serves it.
+func Prepare(home, dir string, port int) (Server, *exec.Cmd, error) {
+	bin, err := filepath.EvalSymlinks(filepath.Join(home, "postgres"))
 	if err != nil {
-		t.Fatal(err)
+		return Server{}, nil, err
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	attributes, err := owner(dir)
+	if err != nil {
+		return Server{}, nil, err
+	}
+
+	command := func(name string, args ...string) *exec.Cmd {
+		cmd := exec.Command(filepath.Join(bin, name), append(args, "-D", dir)...)
+		cmd.Dir = dir
+		cmd.SysProcAttr = attributes
+		return cmd
+	}
+	initdb := command("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--no-locale")
+	if out, err := initdb.CombinedOutput(); err != nil {
+		return Server{}, nil, fmt.Errorf("initdb: %w\n%s", err, out)
+	}
+
+	s := Server{Bin: bin, Port: strconv.Itoa(port)}
+	return s, command("postgres", "-F", "-h", "127.0.0.1", "-p", s.Port, "-k", "", "-c", "wal_level=logical"), nil
+}
+
+// owner returns the attributes of a process that owns a folder. PostgreSQL refuses to run as root.
+func owner(dir string) (*syscall.SysProcAttr, error) {
 	if os.Geteuid() != 0 {
-		return dir, harness.EndWithParent()
+		return harness.EndWithParent(), nil
 	}
 
 	nobody, err := user.Lookup("nobody")
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	uid, _ := strconv.Atoi(nobody.Uid) // both are numbers on Unix
 	gid, _ := strconv.Atoi(nobody.Gid)
-	if err := os.Chown(dir, uid, gid); err != nil {
-		t.Fatal(err)
-	}
-	return dir, &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
+	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}, os.Chown(dir, uid, gid)
 }
+
+// URL is the connection string of the database postgres.
+func (s Server) URL() string { return "postgresql://postgres@127.0.0.1:" + s.Port + "/postgres" }
 
 // SQL runs statements in the database postgres, and returns their rows without headers.
 func (s Server) SQL(statements string) (string, error) {

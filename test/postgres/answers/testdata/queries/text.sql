@@ -1,0 +1,86 @@
+-- LIKE
+SELECT city LIKE 'R%', city LIKE '%\_%', city NOT LIKE '_slo', city ILIKE 'NEW\_%', city LIKE 'new!_%' ESCAPE '!', city SIMILAR TO '(R|O)%[eo]'
+FROM trips ORDER BY id
+
+-- regular expressions
+SELECT city ~ 'om', city !~ '^O', city ~* 'OSL', city !~* 'r', city ~ '\ycity', E'a\nb' ~ 'a.b' FROM trips ORDER BY id
+
+-- replacing and extracting by a pattern
+SELECT regexp_replace(city, '[o]', '<\&>', 'gi'), regexp_replace(city, '(.)(.)', '\2\1'), substring(city FROM '_(\w+)'), substring(city FROM 'o.'),
+    regexp_match(city, '(.)o(.)')
+FROM trips ORDER BY id
+
+-- a back reference in a pattern
+-- differs (Text and arrays): ends with 2201B, not rows
+SELECT 'aa' ~ '(a)\1'
+
+-- parts of text
+SELECT substring(city FROM 2 FOR 2), substr(city, -1, 4), substr(city, 0), left(city, -1), right(city, 2), split_part(city, ' ', 2), strpos(city, 'o')
+FROM trips ORDER BY id
+
+-- joining text
+SELECT city || ': ' || km || ' km', concat(city, riders, NULL, km), concat_ws('/', city, fare), format('%s has %s', city, riders) FROM trips ORDER BY id
+
+-- joining a boolean or a formula
+-- differs (Text and arrays): paid has ["true"], not ["t"]
+-- differs (Text and arrays): way has ["5.0 km"], not ["5 km"]
+SELECT concat(paid) AS paid, km * 2 || ' km' AS way FROM trips WHERE id = 1
+
+-- changing text
+SELECT upper(name), lower(name), initcap(name), length(name), lpad(id::text, 3, '0'), rpad(name, 4), replace(name, ' ', ''), md5(name),
+    btrim(name, 'Ao'), trim(LEADING 'C' FROM name), reverse(name), translate(name, 'no', 'N')
+FROM drivers ORDER BY id
+
+-- aggregating text
+SELECT string_agg(city, ', ' ORDER BY id), string_agg(DISTINCT city, '/' ORDER BY city), array_agg(id ORDER BY id DESC) FROM trips
+
+-- arrays
+SELECT tags[1], array_length(tags, 1), cardinality(tags), 'night' = ANY (tags), tags @> ARRAY['night'], array_to_string(tags, '+'),
+    string_to_array(city, ' ')
+FROM trips ORDER BY id
+
+-- the text of an array in a comparison
+SELECT id = ANY ('{1,3}'), city <> ALL ('{Rome,"new_york city"}'), id = ANY ('{1,NULL}'), km = ANY ('{}'), id = ANY (ARRAY[2]) FROM trips ORDER BY id
+
+-- a negative subscript
+-- differs (Text and arrays): tags has ["night"], not [NULL]
+SELECT tags[-1] FROM trips WHERE id = 1
+
+-- the elements of an array
+SELECT tag, count(*) FROM trips, unnest(tags) tag GROUP BY tag ORDER BY tag
+
+-- numbered elements
+SELECT id, tag, n FROM trips CROSS JOIN unnest(tags) WITH ORDINALITY AS u (tag, n) ORDER BY id, n
+
+-- JSON in text
+SELECT note::json -> 'pay', note::jsonb -> 'pay' ->> 'by', (note::json ->> 'tip')::int + 1, note::json #>> '{via,1}', note::json -> 'via' -> 0,
+    note::jsonb ? 'via', json_typeof(note::json -> 'tip'), json_array_length(note::json -> 'via'), json_extract_path_text(note::json, 'pay', 'by')
+FROM trips ORDER BY id
+
+-- a struct as JSON
+SELECT car ->> 'make', car -> 'seats' FROM drivers WHERE id > 0 AND car ->> 'make' <> 'Fiat' AND (car ->> 'seats')::int > 4
+
+-- a map and a list of structs as JSON
+SELECT counts ->> 'a b', element ->> 'n' FROM edges, json_array_elements(pairs) element ORDER BY 2
+
+-- the values of a JSON array
+SELECT via.value FROM trips, jsonb_array_elements_text(note::jsonb -> 'via') AS via ORDER BY 1
+
+-- building JSON
+-- differs (JSON): json_build_object has ["{\"n\":3}"], not ["{\"n\" : 3}"]
+-- differs (JSON): json_agg has ["[1,2,3]"], not ["[1, 2, 3]"]
+-- differs (JSON): jsonb is json, not jsonb
+-- differs (JSON): jsonb has ["{\"a\":1}"], not ["{\"a\": 1}"]
+SELECT json_build_object('n', count(*)), json_agg(id ORDER BY id), to_json(min(name)), '{"a":1}'::jsonb FROM drivers
+
+-- comparing JSON
+-- differs (JSON): same has ["f"], not ["t"]
+SELECT '{"a":1}'::jsonb = '{"a": 1}'::jsonb AS same
+
+-- containment in JSON
+-- differs (JSON): ends with 42883, not rows
+SELECT id FROM trips WHERE note::jsonb @> '{"tip":2}'
+
+-- merging JSON
+-- differs (JSON): ends with 22000, not rows
+SELECT '{"a":1}'::jsonb || '{"b":2}'::jsonb

@@ -1,0 +1,97 @@
+-- a range of time
+SELECT id FROM trips WHERE started >= '2026-03-29' AND started < timestamptz '2026-04-01 00:00' ORDER BY id
+
+-- days
+SELECT started::date, count(*) FROM trips GROUP BY 1 ORDER BY 1
+
+-- truncation
+SELECT date_trunc('hour', started), date_trunc('day', started), date_trunc('week', started), date_trunc('quarter', started),
+    date_trunc('month', day), date_trunc('day', started, 'Asia/Tokyo'), date_trunc('minute', started::timestamp)
+FROM trips ORDER BY id
+
+-- truncation to a century
+-- differs (Times): date_trunc has ["2000-01-01 00:00:00"], not ["2001-01-01 00:00:00"]
+SELECT date_trunc('century', timestamp '2026-01-01')
+
+-- fields
+SELECT extract(year FROM started), extract(hour FROM started), extract(second FROM started), extract(dow FROM started), extract(isodow FROM day),
+    extract(week FROM day), extract(milliseconds FROM started), date_part('second', started), date_part('doy', day)
+FROM trips ORDER BY id
+
+-- seconds since the epoch
+SELECT extract(epoch FROM started), extract(epoch FROM started) * 1000, extract(epoch FROM day), extract(epoch FROM started)::bigint,
+    to_timestamp(id * 1000000.5)
+FROM trips ORDER BY id
+
+-- a field is not divided as an integer
+SELECT (extract(month FROM day) / 2)::float FROM trips ORDER BY id
+
+-- Grafana's time macros
+-- differs (Numbers): time is float8, not numeric
+SELECT floor(extract(epoch FROM started) / 300) * 300 AS "time", sum(km) FROM trips
+WHERE started BETWEEN '2026-03-28T00:00:00Z' AND '2026-03-31T23:59:59.999Z' GROUP BY 1 ORDER BY 1
+
+-- Superset's time grains
+SELECT DATE_TRUNC('minute', started) + INTERVAL '5 seconds' * FLOOR(EXTRACT(SECOND FROM started) / 5),
+    DATE_TRUNC('hour', started) + INTERVAL '15 minutes' * FLOOR(EXTRACT(MINUTE FROM started) / 15)
+FROM trips WHERE started >= TO_TIMESTAMP('2026-03-28 11:00:00.000000', 'YYYY-MM-DD HH24:MI:SS.US') AND day < TO_DATE('2026-04-01', 'YYYY-MM-DD')
+ORDER BY id
+
+-- bins
+SELECT date_bin('15 minutes', started, '2001-01-01'), date_bin(interval '7 hours', started::timestamp, timestamp '2030-01-01') FROM trips ORDER BY id
+
+-- adding to times
+SELECT day + 1, day - riders, day + interval '1 month', started + interval '1 day', started + interval '25 hours', started - '90 min'::interval,
+    started + riders * interval '1 minute', day + make_interval(days => riders)
+FROM trips ORDER BY id
+
+-- 24 hours across a change of the clocks
+SELECT started + interval '24 hours' FROM trips ORDER BY id
+
+-- durations
+SELECT ended - started, extract(epoch FROM ended - started), ended - started > interval '1 hour', started - lag(started) OVER (ORDER BY started)
+FROM trips ORDER BY id
+
+-- a duration across a change of the clocks
+-- differs (Times): avg has ["00:45:04.500001"], not ["00:45:04.5"]
+SELECT max(ended) - min(started), avg(ended - started) FROM trips
+
+-- ages
+SELECT age(timestamp '2026-03-01', hired::timestamp), age(seen, timestamp '2026-01-31 18:00') FROM drivers ORDER BY id
+
+-- dividing an interval
+-- differs (Times): ends with 42883, not rows
+SELECT (ended - started) / 2 FROM trips ORDER BY id
+
+-- the sum of intervals
+-- differs (Times): ends with 42883, not rows
+SELECT sum(ended - started) FROM trips
+
+-- time zones
+SELECT started AT TIME ZONE 'America/New_York', started::timestamp AT TIME ZONE 'UTC', day AT TIME ZONE 'UTC', started AT TIME ZONE 'UTC+2', started::time
+FROM trips ORDER BY id
+
+-- local times that a change of the clocks skips or repeats
+SELECT seen::timestamptz, timestamptz '2026-10-25 02:30' FROM drivers ORDER BY id
+
+-- the abbreviation of a zone
+-- differs (Times): ends with 22000, not rows
+SELECT started AT TIME ZONE 'CET' FROM trips
+
+-- formatting
+SELECT to_char(started, 'YYYY-MM-DD"T"HH24:MI:SS.MS OF'), to_char(day, 'Dy, FMDD Mon yy'), to_char(day, 'Month Day "Q"Q IYYY-IW'), to_char(started, 'HH12 AM')
+FROM trips ORDER BY id
+
+-- formatting a number
+-- differs (Times): ends with 42883, not rows
+SELECT to_char(fare, '999.9') FROM trips
+
+-- filling gaps
+SELECT d::date, count(id) FROM generate_series(date '2026-03-28', date '2026-03-31', '1 day') d LEFT JOIN trips ON date_trunc('day', started) = d
+GROUP BY d ORDER BY d
+
+-- the present
+SELECT now() > started, current_date - 1 < current_date, now() - interval '1 hour' < current_timestamp, now()::date = current_date FROM trips WHERE id = 5
+
+-- the name of the present
+SELECT current_date FROM trips WHERE false

@@ -60,7 +60,11 @@ func (r *rewriter) rewriteCall(t term, isTable bool) (outer string) {
 	if outer != "" {
 		r.insertAfter(t.coreEnd-1, ")")
 	}
-	if isTable && (returnsSet || name == "unnest") {
+	if isTable && name == "string_to_array" { // Grafana reads the array as a table of one row.
+		r.insertBefore(t.start, " unnest([")
+		r.insertAfter(t.coreEnd-1, "])")
+	}
+	if isTable && (returnsSet || name == "unnest" || name == "string_to_array") {
 		r.nameTableColumn(t, column)
 	}
 	return outer

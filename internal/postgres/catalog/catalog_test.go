@@ -35,6 +35,8 @@ func TestTheCatalogAnswers(t *testing.T) {
 		columns + "WHERE table_schema = 'public' AND ordinal_position = 1 AND table_name < 'd'": "error: read the columns of " +
 			"public.broken: no store|text|text|NULL id|bigint|int8|64",
 
+		`SELECT quote_ident('km'), quote_ident('offset'), quote_ident('A"'), parse_ident('A."b.""C"')`: `km|"offset"|"A"""|[a, 'b."C']`,
+
 		"SELECT 'missing'::regclass":        `Invalid Input Error: relation "missing" does not exist`,
 		"SELECT current_setting('threads')": `Invalid Input Error: unrecognized configuration parameter "threads"`,
 		"SELECT inet_server_port()":         "korvet's catalog does not have inet_server_port",

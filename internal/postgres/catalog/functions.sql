@@ -1,4 +1,4 @@
--- These macros hide DuckDB's own. None has a subquery, whose columns could capture a name in an argument.
+-- These macros hide DuckDB's own. No argument is used in a subquery, whose columns could capture its names.
 CREATE TEMP MACRO korvet_variable(n) AS getvariable(n)::text;
 CREATE TEMP MACRO korvet_list(n) AS coalesce(korvet_variable(n), '[]');
 CREATE TEMP MACRO korvet_map(n) AS from_json(coalesce(korvet_variable(n), '{}'), '"MAP(VARCHAR, VARCHAR)"');
@@ -59,3 +59,13 @@ CREATE TEMP MACRO pg_relation_is_publishable(o) AS false;
 CREATE TEMP MACRO pg_table_size(o) AS NULL::int8;
 CREATE MACRO "information schema"._pg_expandarray(list) AS unnest(list_transform(list, lambda x, n: {x: x, n: n}));
 CREATE TEMP TYPE name AS text;
+
+-- General functions that clients use in their queries of the catalog
+CREATE TEMP MACRO array_lower(list, dimension) AS if(dimension = 1 AND len(list) > 0, 1, NULL);
+CREATE TEMP MACRO array_upper(list, dimension) AS if(dimension = 1 AND len(list) > 0, len(list)::int4, NULL);
+CREATE TEMP MACRO quote_ident(x) AS if(
+  regexp_full_match(x, '[a-z_][a-z0-9_]*')
+    AND x NOT IN (SELECT keyword_name FROM duckdb_keywords() WHERE keyword_category <> 'unreserved'),
+  x, '"' || replace(x, '"', '""') || '"');
+CREATE TEMP MACRO parse_ident(x) AS list_transform(regexp_extract_all(x, '("[^"]*")+|[^."\s]+'),
+  lambda part: if(part[1] = '"', replace(part[2:-2], '""', '"'), lower(part)));

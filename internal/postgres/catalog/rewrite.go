@@ -36,6 +36,7 @@ func Rewrite(query sqltext.Lexemes) ([]sqltext.Edit, error) {
 		r.qualifier(i)
 		r.function(i)
 		r.operator(i)
+		r.keyMember(i)
 		r.collation(i)
 		r.cast(i)
 	}
@@ -109,6 +110,16 @@ func (r *rewriter) operator(i int) {
 	isNamed := q[i].Is("operator") && q.At(i+1).Is("(") && isQualifier(q, i+2, "pg_catalog")
 	if isNamed && q.At(i+4).Class == sqltext.Operator && q.At(i+5).Is(")") {
 		r.replace(i, i+5, " "+q[i+4].Text+" ")
+	}
+}
+
+// keyMember turns = ANY(i.indkey) into IN i.indkey. For DuckDB, the former is a subquery, which an outer join refuses.
+func (r *rewriter) keyMember(i int) {
+	q := r.query
+	isAny := q[i].Is("=") && q.At(i+1).Is("any") && q.At(i+2).Is("(") && q.At(i+6).Is(")")
+	if isAny && q[i+3].Class == sqltext.Word && q[i+4].Is(".") && q[i+5].Is("indkey conkey") {
+		r.replace(i, i+2, " IN ")
+		r.replace(i+6, i+6, " ")
 	}
 }
 

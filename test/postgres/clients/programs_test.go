@@ -34,7 +34,7 @@ func TestPsql(t *testing.T) {
 	}
 
 	for _, command := range []string{`\d trips`, `\d+ trips`} {
-		got := psql(command)
+		got := "\n" + psql(command)
 		for _, column := range []string{"id|bigint|", "fare|numeric(10,2)|", "started|timestamp with time zone|", "stops|text[]|"} {
 			if !strings.Contains(got, "\n"+column) {
 				t.Errorf("%s lacks %s:\n%s", command, column, got)
@@ -101,9 +101,9 @@ func TestJDBC(t *testing.T) {
 		"catalogs: korvet",
 		"schemas: copied information_schema pg_catalog public",
 		"tables: copied/trips copied/zones public/trips public/zones",
-		"columns: _kafka_partition/int4 _kafka_offset/int8 _kafka_timestamp/timestamptz _kafka_append_time/timestamptz "+
-			"_kafka_key/bytea _kafka_value/bytea _kafka_headers/json fare/numeric id/int8 city/text km/float8 "+
-			"started/timestamptz stops/_text driver/json",
+		"columns: fare/numeric id/int8 city/text km/float8 started/timestamptz stops/_text driver/json "+
+			"_kafka_partition/int4 _kafka_offset/int8 _kafka_timestamp/timestamptz _kafka_append_time/timestamptz "+
+			"_kafka_key/bytea _kafka_value/bytea _kafka_headers/json",
 		"fare: 2/10/2",
 		"primary keys:", "foreign keys:", "indexes:", "functions:", "procedures:",
 		"true 63 true",

@@ -22,7 +22,8 @@ var trips = []string{
 }
 
 func TestQueriesOnAnyBroker(t *testing.T) {
-	p := harness.StartProduction(t, harness.Profile{Brokers: 2, Args: settings(t, "--korvet.sql.enabled=true")})
+	p := harness.StartProduction(t, harness.Profile{Brokers: 2, Args: settings(t, "--korvet.sql.enabled=true",
+		"--korvet.storage.worker.tick-interval=1s")})
 	producer := kafka(t, p)
 	createTable(t, producer, "trips", trips...)
 	_, err := kadm.NewClient(producer).CreateTopic(t.Context(), 1, 1, nil, "plain")

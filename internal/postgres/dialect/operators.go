@@ -81,7 +81,7 @@ func (r *rewriter) rewriteAmongOperators(terms []term, within span) {
 }
 
 const (
-	bindsTighterThanMinus = "* / % ^ at collate"
+	bindsTighterThanMinus = "* / // % ^ at collate"
 	// maxMinuses bounds the nesting of dialect_minus, which DuckDB expands into four copies of its operands. A longer
 	// formula hardly is the difference of two moments.
 	maxMinuses = 4

@@ -31,7 +31,7 @@ func fromEngine(failed *engine.Error) *Error {
 		e.Code = codeOfMistake(failed)
 		message := strings.TrimPrefix(failed.Message, failed.Exception+" Error: ")
 		e.Message, e.Hint, _ = strings.Cut(message, "\n")
-		e.Hint = strings.TrimSpace(e.Hint)
+		e.Hint = strings.TrimSpace(candidates.ReplaceAllString(e.Hint, ""))
 	case engine.Denied:
 		e.Code = InsufficientPrivilege
 	case engine.Timeout, engine.Canceled, engine.Stopped:
@@ -46,6 +46,9 @@ func fromEngine(failed *engine.Error) *Error {
 	}
 	return e
 }
+
+// candidates matches the list of a function's forms, which can have dozens of lines with DuckDB's own types.
+var candidates = regexp.MustCompile(`(?m)^\t.*\n?`)
 
 // mistakes has the codes for DuckDB's errors, which have only a few types. The first pattern that matches decides.
 var mistakes = []struct {

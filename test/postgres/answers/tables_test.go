@@ -50,7 +50,7 @@ func startKorvet(t *testing.T) string {
 	}
 	for _, table := range tables {
 		korvet("topics", "create", table, "--partitions=1", "--table=auto")
-		produce := []string{"produce", table, "--file=" + tableFile(table + ".jsonl")}
+		produce := []string{"produce", table, "--file=" + tableFile(table+".jsonl")}
 		if _, err := os.Stat(tableFile(table + ".avsc")); err == nil {
 			korvet("schemas", "register", table+"-value", tableFile(table+".avsc"), "--type=avro")
 			produce = append(produce, "--subject="+table+"-value")

@@ -79,12 +79,12 @@ var (
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
 		"latency", "share", "http", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
-		"queries", "lookups", "sql", "steady",
+		"queries", "lookups", "sql", "postgres", "steady",
 	}, trafficMeasures...)
 	// onceMeasures have rounds of their own, and are not taken in every scenario.
 	onceMeasures = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "share", "http", "kcat", "worker", "storage", "tier",
-		"table", "restart", "overflow", "queries", "lookups", "sql", "steady",
+		"table", "restart", "overflow", "queries", "lookups", "sql", "postgres", "steady",
 	}, trafficMeasures...)
 )
 
@@ -229,8 +229,8 @@ func defineQueryFlags(flags *flag.FlagSet, o *options, l *lists) {
 	flags.IntVar(&o.QueryRecords, "query-records", 1_000_000, "rows of a table in the queries measure")
 	flags.StringVar(&l.queryTables, "query-tables", strings.Join(queryTableKinds, ","), "tables of the queries measure")
 	flags.StringVar(&l.queryEngines, "query-engines", strings.Join(queryEngines, ","), "engines of the queries measure")
-	flags.IntVar(&o.SQLRecords, "sql-records", 10_000_000, "rows of the large table in the sql measure")
-	flags.Float64Var(&o.SQLScale, "sql-scale", 1, "TPC-H's scale factor in the sql measure")
+	flags.IntVar(&o.SQLRecords, "sql-records", 10_000_000, "rows of the large table in the measures sql and postgres")
+	flags.Float64Var(&o.SQLScale, "sql-scale", 1, "TPC-H's scale factor in the measures sql and postgres")
 	flags.BoolVar(&o.keepTables, "keep-tables", false, "keep the tables of the queries measure, and print their folder")
 }
 

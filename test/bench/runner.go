@@ -226,6 +226,9 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runSQL(ctx); err != nil {
 		return err
 	}
+	if err := r.runPostgres(ctx); err != nil {
+		return err
+	}
 	if err := r.runSteady(ctx); err != nil {
 		return err
 	}

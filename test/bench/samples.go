@@ -163,6 +163,7 @@ var metrics = slices.Concat(
 	overflowMetrics(),
 	lookupMetrics,
 	sqlMetrics,
+	postgresMetrics,
 	steadyMetrics(),
 	tableMetrics(),
 	queryMetrics,

@@ -96,6 +96,7 @@ func judge(s *samples) []target {
 	j.overflow()
 	j.lookups()
 	j.sql()
+	j.postgres()
 	j.steady()
 	j.compressing()
 	j.machines()

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,19 +23,25 @@ type process struct {
 }
 
 func startProcess(log, program string, args ...string) (*process, error) {
+	return startCommand(log, exec.Command(program, args...))
+}
+
+func startCommand(log string, command *exec.Cmd) (*process, error) {
+	program := command.Args[0]
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s: %w", program, err)
 	}
 	defer out.Close()
-	p := &process{name: program, log: log, command: exec.Command(program, args...), exited: make(chan struct{})}
+	p := &process{name: program, log: log, command: command, exited: make(chan struct{})}
 	p.command.Stdout, p.command.Stderr = out, out
 	// korvet treats every KORVET_ variable as a setting, so remove the benchmark's own.
 	p.command.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "KORVET_BENCH_")
 	})
 	// A separate process group keeps the terminal's Ctrl-C from reaching the child.
-	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	p.command.SysProcAttr = cmp.Or(command.SysProcAttr, &syscall.SysProcAttr{})
+	p.command.SysProcAttr.Setpgid = true
 	if err := p.command.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", program, err)
 	}

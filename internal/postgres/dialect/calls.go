@@ -149,7 +149,7 @@ func (r *rewriter) separateWithCommas(t term) {
 	if length >= 0 {
 		r.replaceAt(terms[length].start, ",")
 	}
-	if field := r.At(t.name + 2); r.At(t.name).Is("extract") && field.Class == sqltext.Word {
+	if field := r.At(t.name + 2); r.At(t.name).Is("extract") && from == 1 && field.Class == sqltext.Word {
 		r.replaceAt(t.name+2, "'"+field.Name()+"'")
 	}
 }

@@ -61,7 +61,8 @@ func (s syntax) formFor(operand span, macro string) string {
 	for s.At(operand.start).Is("(") && s.partners[operand.start] == operand.end-1 {
 		operand = s.inside(operand.start)
 	}
-	if s.lastPart(operand.start) == operand.end-1 {
+	const longestName = 7 // catalog.schema.table.column
+	if operand.end-operand.start <= longestName && s.lastPart(operand.start) == operand.end-1 {
 		return macro
 	}
 	return macro + "_once"

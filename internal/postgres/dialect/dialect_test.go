@@ -85,6 +85,7 @@ func FuzzEditsKeepLiteralsAndStaySmall(f *testing.F) {
 		f.Add(c[0])
 	}
 	f.Add(`SELECT extract(year FROM a), substring(b FOR 2), percentile_cont(.5) WITHIN GROUP (ORDER BY c DESC), d = ANY($1) || e`)
+	f.Add(`SELECT extract(FROM)`)
 	f.Add("SELECT " + strings.Repeat("round(CAST((SELECT a - ", 2000) + "1" + strings.Repeat(") AS text))", 2000))
 
 	f.Fuzz(func(t *testing.T, query string) {

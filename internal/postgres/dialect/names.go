@@ -203,24 +203,3 @@ func (n *namer) nameOfCall(t term) (name string, isStrong bool) {
 	}
 	return n.At(t.name).Name(), true
 }
-
-// internalTypeNames are the names in PostgreSQL's catalog of the types that the SQL standard names otherwise.
-var internalTypeNames = map[string]string{
-	"smallint": "int2", "int": "int4", "integer": "int4", "bigint": "int8", "real": "float4", "float": "float8",
-	"double": "float8", "decimal": "numeric", "dec": "numeric", "boolean": "bool", "char": "bpchar", "character": "bpchar",
-}
-
-// typeName returns the internal name of the type that begins at an index, or of its elements.
-func (s syntax) typeName(i int) string {
-	last := s.At(s.lastPart(i))
-	end := s.typeNameEnd(i)
-	switch {
-	case last.Class != sqltext.Word:
-		return cmp.Or(last.Name(), unnamed)
-	case last.Is("char character") && s.At(i+1).Is("varying"):
-		return "varchar"
-	case last.Is("time timestamp") && end > i+3 && s.At(end-3).Is("with"):
-		return last.Name() + "tz"
-	}
-	return cmp.Or(internalTypeNames[last.Name()], last.Name())
-}

@@ -174,39 +174,6 @@ func (s syntax) readSuffixes(t *term) {
 	}
 }
 
-// typeNameEnd returns the index after a type's name and its parameters.
-func (s syntax) typeNameEnd(i int) int {
-	end := s.lastPart(i) + 1
-	if s.At(i).Is("double character char bit") && s.At(end).Is("precision varying") {
-		end++
-	}
-
-	end = s.skipParentheses(end)
-	if s.At(end).Is("with without") && s.At(end+1).Is("time") && s.At(end+2).Is("zone") {
-		end += 3
-	}
-	return end
-}
-
-// typeEnd returns the index after a type, which may be that of an array.
-func (s syntax) typeEnd(i int) int {
-	end := s.typeNameEnd(i)
-	if s.At(i).Is("interval") {
-		end = s.skipIntervalFields(end)
-	}
-	for s.At(end).Is("[") {
-		end = s.partners[end] + 1
-	}
-	return end
-}
-
-func (s syntax) skipIntervalFields(i int) int {
-	for s.At(i).Is("year month day hour minute second to") {
-		i++
-	}
-	return i
-}
-
 // find returns the position of the first term that is one of some keywords or symbols, or -1.
 func (s syntax) find(terms []term, list string) int {
 	return slices.IndexFunc(terms, func(t term) bool { return t.kind == separator && s.At(t.start).Is(list) })

@@ -138,6 +138,9 @@ func appendNumeric(dst []byte, text string) ([]byte, error) {
 func floatCodec(bits int) *codec {
 	return &codec{
 		text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
+			if bits == 64 && isPlainDouble(cell) {
+				return append(dst, bytes.TrimSuffix(cell, []byte(".0"))...), nil
+			}
 			f, err := parseFloat(cell, bits)
 			return appendFloat(dst, f, bits), err
 		},
@@ -149,6 +152,12 @@ func floatCodec(bits int) *codec {
 			return binary.BigEndian.AppendUint64(dst, math.Float64bits(f)), err
 		},
 	}
+}
+
+// isPlainDouble reports whether PostgreSQL would print the same digits as DuckDB, without an exponent.
+func isPlainDouble(cell []byte) bool {
+	point := bytes.IndexByte(cell, '.')
+	return point > 0 && point <= 15 && bytes.IndexByte(cell, 'e') < 0 && !bytes.HasPrefix(cell[point-1:], []byte("0.0000"))
 }
 
 func parseFloat(cell []byte, bits int) (float64, error) {

@@ -2,6 +2,7 @@ package types
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -19,15 +20,13 @@ const (
 	// postgresEpoch is the start of the year 2000, from which the binary forms count.
 	postgresEpoch = 946_684_800_000_000
 	microsPerDay  = 86_400_000_000
-
-	clockLayout = " 15:04:05.999999"
 )
 
 var (
 	dateCodec = codec{
 		expression: sinceEpoch,
 		text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
-			return appendMoment(dst, cell, "", nil)
+			return appendMoment(dst, cell, false, nil)
 		},
 		binary: func(dst, cell []byte) ([]byte, error) {
 			micros, err := sincePostgresEpoch(cell)
@@ -41,14 +40,14 @@ var (
 	timestampCodec = codec{
 		expression: sinceEpoch,
 		text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
-			return appendMoment(dst, cell, clockLayout, nil)
+			return appendMoment(dst, cell, true, nil)
 		},
 		binary: appendBinaryTimestamp,
 	}
 	timestamptzCodec = codec{
 		expression: sinceEpoch,
 		text: func(dst, cell []byte, zone *time.Location) ([]byte, error) {
-			return appendMoment(dst, cell, clockLayout, zone)
+			return appendMoment(dst, cell, true, zone)
 		},
 		binary: appendBinaryTimestamp,
 	}
@@ -77,9 +76,9 @@ func appendBinaryTimestamp(dst, cell []byte) ([]byte, error) {
 	return binary.BigEndian.AppendUint64(dst, uint64(micros)), err
 }
 
-// appendMoment writes a date in the style ISO, with a clock in a layout that may be empty. zone is nil for the types
-// that have none.
-func appendMoment(dst, cell []byte, clock string, zone *time.Location) ([]byte, error) {
+// appendMoment writes a date in the style ISO. zone is nil for the types that have none. time.Time.AppendFormat would
+// take half of the time of sending a typical result.
+func appendMoment(dst, cell []byte, hasClock bool, zone *time.Location) ([]byte, error) {
 	micros, err := strconv.ParseInt(string(cell), 10, 64)
 	switch micros {
 	case math.MaxInt64:
@@ -88,20 +87,24 @@ func appendMoment(dst, cell []byte, clock string, zone *time.Location) ([]byte, 
 		return append(dst, "-infinity"...), err
 	}
 
-	moment := time.UnixMicro(micros).UTC()
-	if zone != nil {
-		moment = moment.In(zone)
+	moment := time.UnixMicro(micros).In(cmp.Or(zone, time.UTC))
+	year, month, day := moment.Date()
+	shownYear := max(year, 1-year) // The year 0 is 1 BC.
+	if shownYear >= 10_000 {
+		dst = strconv.AppendInt(dst, int64(shownYear/10_000), 10)
 	}
-	year := moment.Year()
-	if year > 0 {
-		dst = moment.AppendFormat(dst, time.DateOnly)
-	} else {
-		dst = moment.AppendFormat(fmt.Appendf(dst, "%04d", 1-year), "-01-02")
-	}
+	dst = appendPair(appendPair(dst, shownYear/100), shownYear)
+	dst = appendPair(append(dst, '-'), int(month))
+	dst = appendPair(append(dst, '-'), day)
 
-	dst = moment.AppendFormat(dst, clock)
+	if hasClock {
+		hour, minute, second := moment.Clock()
+		dst = appendPair(append(dst, ' '), hour)
+		dst = appendMinutes(dst, minute, second, moment.Nanosecond()/1000)
+	}
 	if zone != nil {
-		dst = moment.AppendFormat(dst, offsetLayout(moment))
+		_, offset := moment.Zone()
+		dst = appendOffset(dst, offset)
 	}
 	if year <= 0 {
 		dst = append(dst, " BC"...)
@@ -109,14 +112,34 @@ func appendMoment(dst, cell []byte, clock string, zone *time.Location) ([]byte, 
 	return dst, err
 }
 
-func offsetLayout(moment time.Time) string {
-	switch _, seconds := moment.Zone(); {
-	case seconds%3600 == 0:
-		return "-07"
-	case seconds%60 == 0:
-		return "-07:00"
+// appendPair appends the last two digits of a number.
+func appendPair(dst []byte, n int) []byte { return append(dst, byte('0'+n/10%10), byte('0'+n%10)) }
+
+// appendMinutes appends what follows a clock's hours.
+func appendMinutes(dst []byte, minutes, seconds, micros int) []byte {
+	dst = appendPair(append(dst, ':'), minutes)
+	dst = appendPair(append(dst, ':'), seconds)
+	if micros == 0 {
+		return dst
 	}
-	return "-07:00:00"
+	dst = appendPair(appendPair(appendPair(append(dst, '.'), micros/10_000), micros/100), micros)
+	return bytes.TrimRight(dst, "0")
+}
+
+func appendOffset(dst []byte, seconds int) []byte {
+	sign := byte('+')
+	if seconds < 0 {
+		sign, seconds = '-', -seconds
+	}
+
+	dst = appendPair(append(dst, sign), seconds/3600)
+	if seconds%3600 != 0 {
+		dst = appendPair(append(dst, ':'), seconds/60%60)
+	}
+	if seconds%60 != 0 {
+		dst = appendPair(append(dst, ':'), seconds%60)
+	}
+	return dst
 }
 
 // parseClock returns the microseconds of a text such as -26:30:00.5.
@@ -210,6 +233,5 @@ func (i interval) appendText(dst []byte) []byte {
 	}
 	micros := max(i.micros, -i.micros)
 	seconds := micros / 1e6
-	dst = fmt.Appendf(dst, "%02d:%02d:%02d.%06d", seconds/3600, seconds/60%60, seconds%60, micros%1e6)
-	return bytes.TrimSuffix(bytes.TrimRight(dst, "0"), []byte("."))
+	return appendMinutes(fmt.Appendf(dst, "%02d", seconds/3600), int(seconds/60%60), int(seconds%60), int(micros%1e6))
 }

@@ -11,7 +11,7 @@ import (
 // runInGrowingSizes runs a query, and again in the next size while it runs out of memory. Nobody can tell from a
 // query's text how much memory it takes, and most need little. Running one twice is safe, because it only reads.
 func (e *Engine) runInGrowingSizes(j *job) error {
-	size := e.sizes.lookUp(j)
+	size := e.sizes.lookUp(j.caller.Principal, j.Text)
 	for {
 		if j.output.isStream() {
 			size = max(size, large) // Once a stream has begun, it has no second attempt.
@@ -26,7 +26,7 @@ func (e *Engine) runInGrowingSizes(j *job) error {
 		}
 
 		size++
-		e.sizes.remember(j, size)
+		e.sizes.remember(j.caller.Principal, j.Text, size)
 		if j.output.hasBegun() {
 			return err
 		}

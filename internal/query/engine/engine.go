@@ -73,14 +73,18 @@ type Engine struct {
 	scheduler *schedule.Scheduler
 	pool      pool
 	jobs      jobs
-	sizes     *knownSizes
+	// sizes has the queries that were too large for the size small, and largeResults those that a cursor could not hold.
+	sizes        *recentQueries[size]
+	largeResults *recentQueries[bool]
 	// heldBytes is the memory for the complete results that cursors have not read yet.
 	heldBytes *semaphore.Weighted
 }
 
 // New returns an engine, which must be closed.
 func New(s Settings) *Engine {
-	e := &Engine{settings: s, scheduler: schedule.New(s.Concurrent), sizes: newKnownSizes()}
+	e := &Engine{settings: s, scheduler: schedule.New(s.Concurrent)}
+	e.sizes = newRecentQueries[size]()
+	e.largeResults = newRecentQueries[bool]()
 	e.pool.settings = &e.settings
 	e.heldBytes = semaphore.NewWeighted(2 * s.MaxBytes)
 	return e

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -38,6 +39,8 @@ type feed struct {
 	warnings  []string
 	isLarge   bool
 
+	streamedBytes int64
+
 	held      []byte
 	heldBytes int64 // including those that were dropped
 	isCounted bool  // in Engine.heldBytes
@@ -46,9 +49,16 @@ type feed struct {
 
 // feed runs a query, and returns when the cursor has taken its last row.
 func (e *Engine) feed(ctx context.Context, q Query, form CellForm, c *Cursor) error {
-	f := &feed{engine: e, cursor: c, form: form, ctx: ctx}
+	user := security.CallerFrom(ctx).Principal
+	f := &feed{engine: e, cursor: c, form: form, ctx: ctx, isLarge: e.largeResults.lookUp(user, q.Text)}
 	if err := e.run(ctx, q, f); err != nil {
 		return err
+	}
+
+	// With other parameters, the result may be small again. The cursor has yet to count the rows of its last part.
+	if f.isLarge {
+		isStillLarge := f.streamedBytes > e.settings.MaxBytes || c.rowsRead.Load() > int64(e.settings.MaxRows/2)
+		e.largeResults.remember(user, q.Text, isStillLarge)
 	}
 
 	if f.isCounted {
@@ -126,6 +136,7 @@ func planColumns() []result.Column { return []result.Column{{Name: "QUERY PLAN",
 // stream blocks until the cursor needs the part. Meanwhile the full pipe holds DuckDB up.
 func (f *feed) stream(part []byte) error {
 	x := f.execution
+	f.streamedBytes += int64(len(part))
 	f.cursor.open(f.columns, f.warnings)
 	if !wait.Sleep(x.visit.ctx, x.settings.Throttle(x.job.caller, 0, len(part))) {
 		return errorOfEnd(x.visit.ctx)

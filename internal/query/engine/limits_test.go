@@ -74,7 +74,7 @@ func TestAQueryThatCannotSpillGetsAllTheMemory(t *testing.T) {
 		t.Errorf("got %s, %+v", got, failed)
 	}
 
-	if size := e.sizes.lookUp(&job{Query: Query{Text: query}}); size != whole {
+	if size := e.sizes.lookUp(security.Principal{}, query); size != whole {
 		t.Errorf("the query's next run begins in size %d", size)
 	}
 	if len(e.pool.snapshot()) != 1 {

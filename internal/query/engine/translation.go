@@ -65,7 +65,12 @@ func (q *Query) bytes() int {
 	if q.Translation == nil {
 		return len(q.Text) + len(q.Parameters)
 	}
-	return len(q.Text) + q.Translation.ParameterBytes
+
+	bytes := len(q.Text) + q.Translation.ParameterBytes
+	for _, value := range q.Translation.Variables {
+		bytes += len(value)
+	}
+	return bytes
 }
 
 // describing returns a table function with the columns of a checked query. Describing a call of query() instead would

@@ -30,8 +30,7 @@ func (c *Catalog) TableNames(ctx context.Context) (names []string, _ error) {
 	return names, err
 }
 
-// TableSchema returns the columns of a live or a copied table, if the caller in ctx may read it. The live table is as
-// current as the last call of TableNames.
+// TableSchema returns the columns of a live or a copied table, if the caller in ctx may read it.
 func (c *Catalog) TableSchema(ctx context.Context, name string, isLive bool) (*iceberg.Schema, error) {
 	access, err := c.accessOf(ctx)
 	if err != nil {
@@ -53,6 +52,11 @@ func (c *Catalog) TableSchema(ctx context.Context, name string, isLive bool) (*i
 		return state.Schema(), nil
 	}
 
+	// A load pays for its work afterwards. Without waiting for its turn here, a listing of many tables would leave a debt
+	// that holds up all other queries.
+	if err := c.sync(ctx, access, name); err != nil {
+		return nil, problemOf(err)
+	}
 	view, err := c.settings.Live().Load(ctx, entry)
 	if err != nil {
 		return nil, problemOf(err)

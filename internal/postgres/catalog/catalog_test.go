@@ -25,7 +25,7 @@ func TestTheCatalogAnswers(t *testing.T) {
 		`SELECT relname FROM pg_class c WHERE (c.oid) = CAST('public."trips"' AS regclass)`:            "trips",
 		"SELECT 'pg_class'::regclass, lower('TRIPS')::regclass::text, to_regclass('missing')":          "1259|trips|NULL",
 		"SELECT CAST(CAST(1259 AS regclass) AS oid), 'int8'::regtype::oid::regtype, NULL::regclass":    "1259|bigint|NULL",
-		"SELECT has_table_privilege('trips', 'SELECT'), has_table_privilege('trips', 'INSERT')":        "true|false",
+		"SELECT has_table_privilege('trips', 'SELECT'), has_table_privilege(user, 'trips', 'INSERT')":  "true|false",
 		"SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = 'trips'::regclass": "bigint numeric(10,2) text[] json",
 
 		columns + "WHERE table_name = 'trips' AND table_schema = 'public'": "id|bigint|int8|64 Fare's|numeric|numeric|10 " +
@@ -37,9 +37,12 @@ func TestTheCatalogAnswers(t *testing.T) {
 
 		`SELECT quote_ident('km'), quote_ident('offset'), quote_ident('A"'), parse_ident('A."b.""C"')`: `km|"offset"|"A"""|[a, 'b."C']`,
 
-		"SELECT 'missing'::regclass":        `Invalid Input Error: relation "missing" does not exist`,
-		"SELECT current_setting('threads')": `Invalid Input Error: unrecognized configuration parameter "threads"`,
-		"SELECT inet_server_port()":         "korvet's catalog does not have inet_server_port",
+		"SELECT setting FROM pg_settings WHERE name = 'TimeZone'": "UTC",
+
+		"SELECT has_table_privilege('bo', 'trips', 'SELECT')": "Invalid Input Error: only your own privileges are known",
+		"SELECT 'missing'::regclass":                          `Invalid Input Error: relation "missing" does not exist`,
+		"SELECT current_setting('threads')":                   `Invalid Input Error: unrecognized configuration parameter "threads"`,
+		"SELECT inet_server_port()":                           "korvet's catalog does not have inet_server_port",
 	} {
 		if got := answer(t, session, query); got != want {
 			t.Errorf("%s\n got: %s\nwant: %s", query, got, want)
@@ -123,7 +126,7 @@ func TestOnlyTheColumnsThatAQueryCanShowAreLoaded(t *testing.T) {
 		list + "table_name = $4":                               "",
 		list + "table_name IN ('trips', 'city');":              "city trips",
 		list + "table_name = ANY ('{trips,city}')":             "city trips",
-		list + "table_name LIKE 'tri_%'":                       "tri_ps trips",
+		list + "table_name ILIKE 'TRI_%'":                      "tri_ps trips",
 		list + `table_name LIKE 'tri\_%'`:                      "tri_ps",
 		list + "(table_name = 'trips' OR table_name = 'city')": "city trips",
 		list + "CASE WHEN a OR b THEN quote_ident(table_name) = (parse_ident('a.city'))[2] ELSE table_name = $1 END": "city trips",

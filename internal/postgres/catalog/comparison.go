@@ -17,9 +17,9 @@ var neverMatching = []string{"conrelid", "contype", "indrelid", "prrelid"}
 // maxPatternBytes bounds the time to match a pattern.
 const maxPatternBytes = 512
 
-// comparison understands a column that identifies a table, compared with constants by =, IN or LIKE.
+// comparison understands a column that identifies a table, compared with constants by =, IN, LIKE or ILIKE.
 func (c *conditions) comparison(l sqltext.Lexemes) filter {
-	at := slices.IndexFunc(l, func(operator sqltext.Lexeme) bool { return operator.Is("= in like") })
+	at := slices.IndexFunc(l, func(operator sqltext.Lexeme) bool { return operator.Is("= in like ilike") })
 	if at < 0 {
 		return everyTable
 	}
@@ -33,7 +33,7 @@ func (c *conditions) comparison(l sqltext.Lexemes) filter {
 	switch {
 	case property == nil || !areConstants || c.ignoresNames:
 		return everyTable
-	case l[at].Is("like"):
+	case l[at].Is("like ilike"):
 		return like(property, values)
 	}
 
@@ -130,7 +130,7 @@ func like(property func(table) string, patterns []string) filter {
 		return everyTable
 	}
 
-	pattern, err := regexp.Compile("^" + likeToRegexp.Replace(regexp.QuoteMeta(patterns[0])) + "$")
+	pattern, err := regexp.Compile("(?i)^" + likeToRegexp.Replace(regexp.QuoteMeta(patterns[0])) + "$")
 	if err != nil {
 		return everyTable
 	}

@@ -5,7 +5,7 @@ CREATE TEMP TABLE pg_collation (oid oid, collname text, collnamespace oid);
 CREATE TEMP TABLE pg_constraint (
   oid oid, conname text, connamespace oid, contype text, condeferrable bool, condeferred bool, convalidated bool,
   conrelid oid, contypid oid, conindid oid, confrelid oid, confupdtype text, confdeltype text, conkey int2[],
-  confkey int2[]);
+  confkey int2[], conparentid oid, connoinherit bool, conislocal bool, coninhcount int2);
 CREATE TEMP TABLE pg_depend (classid oid, objid oid, objsubid int4, refclassid oid, refobjid oid, refobjsubid int4, deptype text);
 CREATE TEMP TABLE pg_description (objoid oid, classoid oid, objsubid int4, description text);
 CREATE TEMP TABLE pg_enum (oid oid, enumtypid oid, enumsortorder float4, enumlabel text);

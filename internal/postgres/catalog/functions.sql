@@ -41,8 +41,14 @@ CREATE TEMP MACRO pg_table_is_visible(o) AS (o::oid & 1 = 1) = (korvet_variable(
 CREATE TEMP MACRO pg_type_is_visible(o) AS true;
 CREATE TEMP MACRO pg_function_is_visible(o) AS true;
 CREATE TEMP MACRO pg_collation_is_visible(o) AS true;
-CREATE TEMP MACRO has_table_privilege(t, privilege) AS korvet_oid('relation', t) > 0 AND privilege ILIKE '%select%';
-CREATE TEMP MACRO has_schema_privilege(s, privilege) AS korvet_oid('schema', s) > 0 AND privilege ILIKE '%usage%';
+CREATE TEMP MACRO korvet_may(role, kind, x, wanted, granted) AS if(role::text IN (korvet_variable('user'), '10'),
+  korvet_oid(kind, x) > 0 AND contains(lower(wanted), granted), error('only your own privileges are known'));
+CREATE TEMP MACRO has_table_privilege
+  (t, wanted) AS korvet_may(10, 'relation', t, wanted, 'select'),
+  (role, t, wanted) AS korvet_may(role, 'relation', t, wanted, 'select');
+CREATE TEMP MACRO has_schema_privilege
+  (s, wanted) AS korvet_may(10, 'schema', s, wanted, 'usage'),
+  (role, s, wanted) AS korvet_may(role, 'schema', s, wanted, 'usage');
 
 -- The properties of things that korvet lacks, or does not know
 CREATE TEMP MACRO obj_description(o, catalog := NULL) AS NULL::text;
@@ -56,6 +62,7 @@ CREATE TEMP MACRO pg_get_function_arguments(o) AS NULL::text;
 CREATE TEMP MACRO pg_get_serial_sequence(t, c) AS NULL::text;
 CREATE TEMP MACRO pg_get_statisticsobjdef_columns(o) AS NULL::text;
 CREATE TEMP MACRO pg_relation_is_publishable(o) AS false;
+CREATE TEMP MACRO pg_partition_ancestors(o) AS NULL::oid;
 CREATE TEMP MACRO pg_table_size(o) AS NULL::int8;
 CREATE MACRO "information schema"._pg_expandarray(list) AS unnest(list_transform(list, lambda x, n: {x: x, n: n}));
 CREATE TEMP TYPE name AS text;

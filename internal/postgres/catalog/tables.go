@@ -19,7 +19,7 @@ import (
 type Source interface {
 	// TableNames lists them. Each name stands for a live and a copied table.
 	TableNames(ctx context.Context) ([]string, error)
-	// TableSchema returns the columns that a query would see now, in a table that TableNames has just listed.
+	// TableSchema returns the columns that a query would see now.
 	TableSchema(ctx context.Context, name string, isLive bool) (*iceberg.Schema, error)
 }
 
@@ -36,8 +36,8 @@ const (
 	// These bound the work of listing the columns for one query.
 	concurrentLoads = 4
 	tableTimeout    = 10 * time.Second
-	listingTimeout  = 30 * time.Second
-	maxColumns      = 200_000
+	listingTimeout  = time.Minute
+	maxColumns      = 75_000 // Their JSON fits into a user's part of the engine's queue.
 )
 
 var errTooManyColumns = sqlstate.New(sqlstate.ProgramLimitExceeded, "there are too many tables to list all their columns").

@@ -123,9 +123,9 @@ func (v variables) setTables(tables []table, currentSchema string) {
 	relations := newObjects()
 	for _, t := range tables {
 		if t.Schema == currentSchema {
-			relations.add(t.OID, t.Name, t.Schema+"."+t.Name)
+			relations.add(t.OID, sqltext.Name(t.Name), t.Name, t.Schema+"."+t.Name)
 		} else {
-			relations.add(t.OID, t.Schema+"."+t.Name)
+			relations.add(t.OID, t.Schema+"."+sqltext.Name(t.Name), t.Schema+"."+t.Name)
 		}
 	}
 	for name, oid := range catalogOIDs {

@@ -45,7 +45,10 @@ CREATE TEMP VIEW pg_roles AS SELECT
   false AS rolcreatedb, true AS rolcanlogin, false AS rolreplication, -1 AS rolconnlimit,
   NULL::timestamptz AS rolvaliduntil, false AS rolbypassrls;
 
-CREATE TEMP VIEW pg_settings AS SELECT key AS name, value AS setting
+CREATE TEMP VIEW pg_settings AS SELECT
+  CASE key WHEN 'timezone' THEN 'TimeZone' WHEN 'datestyle' THEN 'DateStyle' WHEN 'intervalstyle' THEN 'IntervalStyle'
+    ELSE key END AS name,
+  value AS setting
   FROM (SELECT unnest(map_entries(korvet_map('settings')), recursive := true));
 
 CREATE TEMP VIEW pg_am AS SELECT 2::oid AS oid, 'iceberg' AS amname, 't' AS amtype;

@@ -101,9 +101,9 @@ func TestJDBC(t *testing.T) {
 		"catalogs: korvet",
 		"schemas: copied information_schema pg_catalog public",
 		"tables: copied/trips copied/zones public/trips public/zones",
-		"columns: fare/numeric id/int8 city/text km/float8 started/timestamptz stops/_text driver/json "+
-			"_kafka_partition/int4 _kafka_offset/int8 _kafka_timestamp/timestamptz _kafka_append_time/timestamptz "+
-			"_kafka_key/bytea _kafka_value/bytea _kafka_headers/json",
+		"columns: _kafka_append_time/timestamptz _kafka_headers/json _kafka_key/bytea _kafka_offset/int8 "+
+			"_kafka_partition/int4 _kafka_timestamp/timestamptz _kafka_value/bytea "+
+			"city/text driver/json fare/numeric id/int8 km/float8 started/timestamptz stops/_text",
 		"fare: 2/10/2",
 		"primary keys:", "foreign keys:", "indexes:", "functions:", "procedures:",
 		"true 63 true",

@@ -6,6 +6,8 @@ import java.sql.ResultSet;
 import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
 import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.StringJoiner;
 
 /** Usage: java Report.java URL */
@@ -67,15 +69,17 @@ public class Report {
         + " " + columns.getColumnTypeName(6));
   }
 
+  /** Sorts the rows, because the order of a table's columns depends on when the table was first copied. */
   static void print(String title, ResultSet rows, String... columns) throws SQLException {
-    StringJoiner line = new StringJoiner(" ").add(title + ":");
+    List<String> all = new ArrayList<>();
     while (rows.next()) {
       StringJoiner row = new StringJoiner("/");
       for (String column : columns) {
         row.add(rows.getString(column));
       }
-      line.merge(row);
+      all.add(" " + row);
     }
-    System.out.println(line);
+    all.sort(null);
+    System.out.println(title + ":" + String.join("", all));
   }
 }

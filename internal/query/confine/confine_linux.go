@@ -99,3 +99,8 @@ func (p Policy) restrictFilesAndPorts() error {
 	defer syscall.Close(ruleset)
 	return ll.LandlockRestrictSelf(ruleset, flags)
 }
+
+// WidenPipe lets a child write 1 MiB ahead of its reader. With the usual 64 KiB, the two often wait for each other.
+func WidenPipe(pipe *os.File) {
+	_, _ = unix.FcntlInt(pipe.Fd(), unix.F_SETPIPE_SZ, 1<<20) // The user's pipes may have reached their limit.
+}

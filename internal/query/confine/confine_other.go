@@ -21,3 +21,6 @@ func CPU(int) time.Duration { return 0 }
 func executable() (string, error)           { return os.Executable() }
 func childAttributes() *syscall.SysProcAttr { return nil }
 func (Policy) restrict() error              { return nil }
+
+// WidenPipe does nothing, because only Linux can.
+func WidenPipe(*os.File) {}

@@ -109,7 +109,7 @@ func (c *Cursor) checked(cells [][]byte) ([][]byte, error) {
 }
 
 // BufferBytes returns about how much memory the cursor keeps outside of the engine's limits.
-func (c *Cursor) BufferBytes() int { return partBytes + cap(c.rows.pending) }
+func (c *Cursor) BufferBytes() int { return cap(c.rows.buffer) }
 
 // Close stops the query if it still runs, and waits until it has returned its slots.
 func (c *Cursor) Close() {
@@ -127,7 +127,8 @@ func (c *Cursor) open(columns []result.Column, warnings []string) {
 	}
 }
 
-// send waits until the reader needs another part of the result, and gives it this one.
+// send waits until the reader needs another part of the result, and gives it this one. The reader
+// uses it until the next call returns.
 func (c *Cursor) send(ctx context.Context, part []byte) error {
 	for {
 		rowsRead := c.rowsRead.Load()

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +39,8 @@ type feed struct {
 	isLarge   bool
 
 	streamedBytes int64
+	// The stream fills one buffer while the cursor copies the other.
+	filling, sent []byte
 
 	held      []byte
 	heldBytes int64 // including those that were dropped
@@ -141,7 +142,9 @@ func (f *feed) stream(part []byte) error {
 	if !wait.Sleep(x.visit.ctx, x.settings.Throttle(x.job.caller, 0, len(part))) {
 		return errorOfEnd(x.visit.ctx)
 	}
-	return f.cursor.send(x.visit.ctx, bytes.Clone(part))
+
+	f.filling, f.sent = f.sent, append(f.filling[:0], part...)
+	return f.cursor.send(x.visit.ctx, f.sent)
 }
 
 // finish lets a held result wait for its reader without the query's slots, if there is memory for that.
@@ -155,7 +158,7 @@ func (f *feed) finish(time.Duration) {
 func (f *feed) sendHeld() {
 	f.cursor.open(f.columns, f.warnings)
 	for part := range slices.Chunk(f.held, partBytes) {
-		f.err = f.cursor.send(f.ctx, bytes.Clone(part)) // The reader must not keep the whole result alive.
+		f.err = f.cursor.send(f.ctx, part)
 		if f.err != nil {
 			return
 		}

@@ -8,17 +8,15 @@ func csvStatement(query string) string { return copyStatement(query, "FORMAT csv
 // rowReader reads DuckDB's CSV as it arrives. Unlike encoding/csv, it tells NULL, which is an empty cell, from "", and
 // keeps carriage returns and the empty line of a single NULL.
 type rowReader struct {
-	pending []byte
+	buffer  []byte
+	pending []byte // the end of buffer that has not been read
 	cells   [][]byte
 }
 
-// add takes ownership of the next part of the text.
+// add copies the next part of the text.
 func (r *rowReader) add(part []byte) {
-	if len(r.pending) == 0 {
-		r.pending = part
-		return
-	}
-	r.pending = append(r.pending, part...)
+	r.buffer = append(append(r.buffer[:0], r.pending...), part...)
+	r.pending = r.buffer
 }
 
 func (r *rowReader) pendingBytes() int { return len(r.pending) }
@@ -66,16 +64,23 @@ func countRows(text []byte) (rows int) {
 	return rows
 }
 
-// cutCell splits the first cell off a row. It removes the cell's quotes in place.
+// cutCell splits the first cell off a row.
 func cutCell(row []byte) (cell, rest []byte, hasMore bool) {
-	if len(row) == 0 || row[0] != '"' {
-		cell, rest, hasMore = bytes.Cut(row, []byte{','})
-		if len(cell) == 0 {
-			cell = nil
-		}
-		return cell, rest, hasMore
+	switch comma := bytes.IndexByte(row, ','); {
+	case len(row) == 0:
+		return nil, nil, false
+	case row[0] == '"':
+		return cutQuotedCell(row)
+	case comma == 0:
+		return nil, row[1:], true
+	case comma > 0:
+		return row[:comma], row[comma+1:], true
 	}
+	return row, nil, false
+}
 
+// cutQuotedCell removes the cell's quotes in place.
+func cutQuotedCell(row []byte) (cell, rest []byte, hasMore bool) {
 	cell = row[:0]
 	rest = row[1:]
 	for {

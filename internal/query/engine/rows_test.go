@@ -20,9 +20,13 @@ func FuzzRows(f *testing.F) {
 		var reader rowReader
 		var got [][][]byte
 		for part := range slices.Chunk([]byte(text), int(partBytes)+1) {
-			reader.add(slices.Clone(part))
+			reader.add(part)
 			for cells, ok := reader.next(); ok; cells, ok = reader.next() {
-				got = append(got, slices.Clone(cells))
+				var row [][]byte
+				for _, cell := range cells {
+					row = append(row, slices.Clone(cell))
+				}
+				got = append(got, row)
 			}
 		}
 		if !reflect.DeepEqual(got, want) || countRows([]byte(text)) != 2 {

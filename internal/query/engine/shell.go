@@ -12,6 +12,8 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+
+	"github.com/korvet-io/korvet/internal/query/confine"
 )
 
 // endLine ends the output of each exchange. No row or error can look like it, because those are JSON.
@@ -55,6 +57,7 @@ func startShell(cmd *exec.Cmd) (*shell, error) {
 		return nil, err
 	}
 	defer printed.Close()
+	confine.WidenPipe(printed)
 	cmd.Stdout, cmd.Stderr = printed, printed
 
 	s := &shell{output: bufio.NewReaderSize(output, 64<<10), exited: make(chan struct{})}

@@ -40,7 +40,7 @@ func (c *session) newQuery(ctx context.Context, p *portal) (engine.Query, error)
 	about := catalog.Session{
 		Database: c.server.opt.Database, User: c.user, Schema: t.Schema, ProcessID: int32(c.key.ProcessID), Settings: c.settings.All(),
 	}
-	t.Variables, err = catalog.Variables(ctx, c.server.opt.Tables, about, sqltext.Lex(text), texts)
+	t.Variables, err = c.server.catalog.Variables(ctx, about, sqltext.Lex(text), texts)
 	return engine.Query{Text: text, Translation: t}, err
 }
 

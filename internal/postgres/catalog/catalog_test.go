@@ -100,7 +100,7 @@ func TestOIDsAreStableAndUnique(t *testing.T) {
 }
 
 func TestAnOrdinaryQueryNeedsNothing(t *testing.T) {
-	values, err := Variables(t.Context(), nil, session, sqltext.Lex("SELECT 'pg_class', columns FROM tables"), nil)
+	values, err := New(nil).Variables(t.Context(), session, sqltext.Lex("SELECT 'pg_class', columns FROM tables"), nil)
 	if values != nil || err != nil {
 		t.Fatal(values, err)
 	}
@@ -148,7 +148,7 @@ func TestOnlyTheColumnsThatAQueryCanShowAreLoaded(t *testing.T) {
 		"SELECT 1 FROM pg_attribute a JOIN pg_attribute b USING (attname) WHERE a.attrelid = 1":       all,
 	} {
 		s := newSource()
-		if _, err := Variables(t.Context(), s, session, sqltext.Lex(query), parameters); err != nil {
+		if _, err := New(s).Variables(t.Context(), session, sqltext.Lex(query), parameters); err != nil {
 			t.Errorf("%s: %v", query, err)
 		}
 		if got := s.loadedTables(); got != want {
@@ -163,7 +163,7 @@ func FuzzRewrite(f *testing.F) {
 	f.Add(`SELECT 1 FROM information_schema.columns WHERE CASE WHEN a THEN (table_name LIKE $1) END OR relname IN ('a')`)
 
 	f.Fuzz(func(t *testing.T, query string) {
-		_, _ = Variables(t.Context(), newSource(), session, sqltext.Lex(query), []string{query}) // It must not panic.
+		_, _ = New(newSource()).Variables(t.Context(), session, sqltext.Lex(query), []string{query}) // It must not panic.
 		text, err := rewritten(query)
 		if err != nil {
 			return

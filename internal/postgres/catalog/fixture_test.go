@@ -87,7 +87,7 @@ func answer(t *testing.T, session Session, query string) string {
 	if err != nil {
 		return err.Error()
 	}
-	values, err := Variables(t.Context(), newSource(), session, sqltext.Lex(query), nil)
+	values, err := New(newSource()).Variables(t.Context(), session, sqltext.Lex(query), nil)
 	if err != nil {
 		return err.Error()
 	}

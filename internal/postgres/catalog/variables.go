@@ -9,8 +9,22 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
+
+// maxListings of columns run at a time. They come before the engine's queue, so its limits do not bound their memory.
+const maxListings = 8
+
+// Catalog is safe for concurrent use.
+type Catalog struct {
+	source   Source
+	listings *semaphore.Weighted
+}
+
+// New returns the catalog of a source's tables.
+func New(source Source) *Catalog { return &Catalog{source, semaphore.NewWeighted(maxListings)} }
 
 // Session is what the system functions tell about a connection.
 type Session struct {
@@ -54,8 +68,8 @@ func needAt(query sqltext.Lexemes, i int) need {
 
 // Variables returns the values of the DuckDB variables that Setup's objects read in a query. It takes the query as the
 // client wrote it, and its parameters as they were sent. It asks the source only for what the query may show.
-func Variables(
-	ctx context.Context, source Source, session Session, query sqltext.Lexemes, parameters []string,
+func (c *Catalog) Variables(
+	ctx context.Context, session Session, query sqltext.Lexemes, parameters []string,
 ) (map[string]string, error) {
 	needed := needsNothing
 	for i := range query {
@@ -70,7 +84,7 @@ func Variables(
 		return v, nil
 	}
 
-	names, err := source.TableNames(ctx)
+	names, err := c.source.TableNames(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the tables: %w", err)
 	}
@@ -80,8 +94,13 @@ func Variables(
 		return v, nil
 	}
 
+	if err := c.listings.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer c.listings.Release(1)
+
 	mayShow := columnFilter(query, parameters)
-	columns, err := loadColumns(ctx, source, slices.DeleteFunc(tables, func(t table) bool { return !mayShow(t) }))
+	columns, err := loadColumns(ctx, c.source, slices.DeleteFunc(tables, func(t table) bool { return !mayShow(t) }))
 	if err != nil {
 		return nil, err
 	}

@@ -115,6 +115,7 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 	})
 	h.running.Go(func() {
 		<-ctx.Done()
+		h.postgres.Wait()
 		h.queries.Close()
 	})
 	h.running.Go(func() {

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/health/container"
@@ -31,6 +32,7 @@ type httpService struct {
 	files        *tablefiles.Server   // nil without a catalog
 	policy       filePolicy           // for files
 	queries      *engine.Engine
+	postgres     sync.WaitGroup                  // the PostgreSQL port's server, which must end before the engine
 	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 }
 

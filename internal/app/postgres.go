@@ -41,11 +41,12 @@ func (h *httpService) servePostgres(ctx context.Context, a *authentication) {
 	h.metrics.SQL.WatchConnections(server.Connections)
 
 	h.log.Info("serving PostgreSQL clients", "url", h.ports.postgresURL(), "tls", o.TLS != nil, "logins", o.Logins != nil)
-	h.running.Go(func() {
+	h.postgres.Go(func() {
 		if err := server.Serve(ctx, socket); err != nil {
 			h.fail(err)
 		}
 	})
+	h.running.Go(h.postgres.Wait)
 }
 
 func (h *httpService) postgresPort() console.PostgresPort {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 
 	"github.com/korvet-io/korvet/internal/postgres/catalog"
@@ -77,8 +78,11 @@ func (p *portal) parameterValue(i int, oid uint32) (engine.Value, error) {
 	if !isKnown {
 		t = types.Text()
 	}
-	if p.hasSamples {
+	switch {
+	case p.hasSamples && isKnown:
 		return t.Sample(), nil
+	case p.hasSamples: // As a constant in quotes, this can be a text or a number.
+		return engine.ValueOf("VARCHAR", "1"), nil
 	}
 
 	isBinary := p.parameterFormats.isBinary(i)
@@ -96,7 +100,8 @@ func (p *portal) parameterValue(i int, oid uint32) (engine.Value, error) {
 	case errors.Is(err, strconv.ErrRange):
 		return value, sqlstate.New(sqlstate.NumericValueOutOfRange, "value %.100q is out of range for type %s", p.parameters[i], t.SQLName)
 	}
-	return value, sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input syntax for type %s: %.100q", t.SQLName, p.parameters[i])
+	return value, sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input syntax for type %s: %.100q", t.SQLName, p.parameters[i]).
+		WithHint(fmt.Sprintf("In the parameter $%d: %.200v.", i+1, err))
 }
 
 // keepInferred saves the next queries of a statement the work of inferring its parameters' types. It is called only

@@ -223,6 +223,7 @@ func TestAConnectionWithoutMemoryCanFreeIt(t *testing.T) {
 	c.expect("ParseComplete, I", &pgproto3.Parse{Query: text}, &pgproto3.Sync{})
 
 	c.expect("54000, I", &pgproto3.Bind{Parameters: [][]byte{make([]byte, 2*maxMessageBytes)}}, &pgproto3.Sync{})
+	c.run("SELECT "+strings.Repeat("(", 1000), "54001, I")
 	c.run("SELECT "+strings.Repeat(" ", engine.MaxQueryBytes), "54000, I")
 }
 

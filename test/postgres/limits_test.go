@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"fmt"
+	"net/http"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -132,6 +134,27 @@ func TestPortalsOfSmallResultsLeaveTheOnlySlotFree(t *testing.T) {
 
 	c.expect("[]", "COMMIT")
 	c.expect("34000", "FETCH 2 FROM long")
+}
+
+func TestAResultThatCannotBeKeptCanBeStopped(t *testing.T) {
+	b := start(t, "--korvet.sql.max-bytes=1MB").Brokers[0]
+	c := connect(t, urlOf(t, b))
+	c.expect("[]", "BEGIN")
+	for _, name := range []string{"a", "b", "c"} {
+		c.openPortal(name, "SELECT i, repeat('x', 900) FROM range(1000) t(i)")
+	}
+	awaitMetric(t, b, "korvet_sql_running_queries", 1)
+
+	_, list := b.Get("/api/v1/sql/queries")
+	id := regexp.MustCompile(`"id":"(\w+)"`).FindStringSubmatch(list)[1]
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, b.URL("/api/v1/sql/queries/"+id), nil)
+	check(t, err)
+	response, err := b.HTTPClient().Do(request)
+	check(t, err)
+	check(t, response.Body.Close())
+
+	awaitMetric(t, b, "korvet_sql_running_queries", 0)
+	c.expect("57014", "FETCH ALL FROM c")
 }
 
 func TestAPortalThatNobodyReadsTimesOut(t *testing.T) {

@@ -66,18 +66,23 @@ func hasBothSchemas(c client) {
 
 func infersTypes(c client) {
 	for condition, want := range map[string]string{
-		"id = $1 AND $2 <> city AND km > $3":                     "int8 text float8",
-		"started BETWEEN $1 AND $2 AND day < $3 AND local >= $4": "timestamptz timestamptz date timestamp",
-		"id IN ($1, $2) AND city NOT IN ($3)":                    "int8 int8 text",
-		"id = ANY($1) AND city <> ALL ($2)":                      "_int8 _text",
-		"km * $1 > 1 AND started + $2 < now() AND id / $3 = 1":   "float8 interval int8",
-		"($1 IS NULL OR city = $1) AND city LIKE $2":             "text text",
-		"id = $1::int AND CAST($2 AS double precision) > km":     "int4 float8",
-		"$1::timestamp with time zone < started":                 "timestamptz",
-		"$1::numeric(4, 1) < km":                                 "numeric",
-		"id = ANY($1::int[]) AND coalesce(km, $2) > 0":           "_int4 float8",
-		"id IN (SELECT count(*) FROM trips HAVING max(km) > $1)": "float8",
-		"started > now() - $1 * interval '1 day' LIMIT $2":       "float8 int8",
+		"id = $1 AND $2 <> city AND km > $3":                                      "int8 text float8",
+		"started BETWEEN $1 AND $2 AND day < $3 AND local >= $4":                  "timestamptz timestamptz date timestamp",
+		"id IN ($1, $2) AND city NOT IN ($3)":                                     "int8 int8 text",
+		"id = ANY($1) AND city <> ALL ($2)":                                       "_int8 _text",
+		"km * $1 > 1 AND started + $2 < now() AND id / $3 = 1":                    "float8 interval int8",
+		"($1 IS NULL OR city = $1) AND city LIKE $2":                              "text text",
+		"id = $1::int AND CAST($2 AS double precision) > km":                      "int4 float8",
+		"$1::timestamp with time zone < started":                                  "timestamptz",
+		"$1::numeric(4, 1) < km":                                                  "numeric",
+		"(started, id) > ($1, $2) AND ARRAY[city] @> $3":                          "timestamptz int8 _text",
+		"lower(city) = lower($1) AND round(km::numeric, $2) > 1":                  "text int4",
+		"date_trunc($1, local) = local AND to_char(day, $2) = ''":                 "text text",
+		"started > now() - make_interval(days => $1)":                             "int4",
+		"km > (SELECT percentile_cont($1) WITHIN GROUP (ORDER BY km) FROM trips)": "float8",
+		"id = ANY($1::int[]) AND coalesce(km, $2) > 0":                            "_int4 float8",
+		"id IN (SELECT count(*) FROM trips HAVING max(km) > $1)":                  "float8",
+		"started > now() - $1 * interval '1 day' LIMIT $2":                        "float8 int8",
 	} {
 		described, err := c.PgConn().Prepare(c.t.Context(), "", "SELECT id FROM trips WHERE "+condition, nil)
 		if err != nil {
@@ -110,8 +115,13 @@ func takesParametersAsData(c client) {
 	// In this mode the values are text without types, as node-postgres sends them.
 	const untyped = pgx.QueryExecModeExec
 	c.expect("[[2]]", "SELECT id FROM trips WHERE id * $1 > $2", untyped, "2", "3")
+	c.expect("42883", "SELECT quantile_cont(km, $1) FROM trips", untyped, "0.5") // Its probe aborts DuckDB's transaction.
 	c.expect("22P02", "SELECT id FROM trips WHERE id > $1", untyped, "1.5")
 	c.expect("[[1]]", "SELECT id FROM trips WHERE local = $1", untyped, "2027-01-02 11:00:00+05")
+	for _, moment := range []string{"2027-01-02T10:00Z", "2027-01-02 12:00:00 +0200", "2027-01-02 11:00 Europe/Rome"} {
+		c.expect("[[1]]", "SELECT id FROM trips WHERE started = $1", untyped, moment)
+	}
+	c.expect("22P02", "SELECT id FROM trips WHERE started = $1", untyped, "2027-01-02 11:00:00 BST")
 	c.expect("[[1]]", "SELECT id FROM trips WHERE day = $1", untyped, "2027-01-02 +05")
 }
 

@@ -93,7 +93,8 @@ func kafka(t *testing.T, p *harness.Production, options ...kgo.Opt) *kgo.Client 
 func createTable(t *testing.T, client *kgo.Client, topic string, values ...string) {
 	t.Helper()
 	configs := map[string]*string{
-		"remote.storage.enable": new("true"), "remote.storage.iceberg.value.format": new("auto"), "remote.copy.lag.ms": new("1000"),
+		"remote.storage.enable": new("true"), "remote.storage.iceberg.value.format": new("auto"),
+		"remote.storage.iceberg.target.lag.ms": new("1000"),
 	}
 	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, configs, topic)
 	check(t, err)

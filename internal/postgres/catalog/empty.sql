@@ -17,6 +17,7 @@ CREATE TEMP TABLE pg_index (
 CREATE TEMP TABLE pg_indexes (schemaname text, tablename text, indexname text, tablespace text, indexdef text);
 CREATE TEMP TABLE pg_inherits (inhrelid oid, inhparent oid, inhseqno int4, inhdetachpending bool);
 CREATE TEMP TABLE pg_matviews (schemaname text, matviewname text, matviewowner text, definition text);
+CREATE TEMP TABLE pg_range (rngtypid oid, rngsubtype oid, rngmultitypid oid);
 CREATE TEMP TABLE pg_opclass (oid oid, opcname text, opcdefault bool);
 CREATE TEMP TABLE pg_policy (
   oid oid, polname text, polrelid oid, polcmd text, polpermissive bool, polroles oid[], polqual text, polwithcheck text);

@@ -20,6 +20,9 @@ CREATE TEMP MACRO korvet_current_setting
   (n) AS coalesce(korvet_map('settings')[lower(n)], error('unrecognized configuration parameter "' || n || '"')),
   (n, missing_ok) AS coalesce(korvet_map('settings')[lower(n)],
     if(missing_ok, NULL, error('unrecognized configuration parameter "' || n || '"')));
+-- A query cannot change the session. asyncpg only turns off what is off already.
+CREATE TEMP MACRO set_config(n, value, is_local) AS
+  if(korvet_current_setting(n) = value, value, error('set_config cannot change a setting: use SET'));
 
 -- Names and OIDs. The maps have each spelling of a name, and the OID in digits.
 CREATE TEMP MACRO korvet_find(kind, x) AS korvet_map(kind || ' oids')[replace(lower(x::text), '"', '')]::oid;

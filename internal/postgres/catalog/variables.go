@@ -57,7 +57,7 @@ func needAt(query sqltext.Lexemes, i int) need {
 		return needsTables
 	case "current_catalog", "current_database", "current_role", "current_schema", "current_schemas", "current_setting",
 		"current_user", "session_user", "user", "version", "format_type", "regtype", "to_regtype", "regnamespace",
-		"has_schema_privilege", "information_schema":
+		"has_schema_privilege", "set_config", "information_schema":
 		return needsSession
 	}
 	if strings.HasPrefix(name, "pg_") {

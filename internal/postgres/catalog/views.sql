@@ -17,15 +17,17 @@ CREATE TEMP VIEW pg_namespace AS SELECT
   FROM (SELECT unnest(map_entries(korvet_map('schema names')), recursive := true));
 
 CREATE TEMP VIEW pg_class AS SELECT
-  OID AS oid, Name AS relname, SchemaOID AS relnamespace, 0::oid AS reloftype, 10::oid AS relowner, 2::oid AS relam,
+  OID AS oid, Name AS relname, SchemaOID AS relnamespace, 0::oid AS reltype, 0::oid AS reloftype,
+  10::oid AS relowner, 2::oid AS relam,
   0::oid AS reltablespace, 0 AS relpages, -1::float4 AS reltuples, 0::oid AS reltoastrelid, false AS relhasindex,
   'p' AS relpersistence, 'r' AS relkind, 0::int2 AS relchecks, false AS relhasrules, false AS relhastriggers,
   false AS relhassubclass, false AS relrowsecurity, false AS relforcerowsecurity, 'd' AS relreplident,
   false AS relispartition, NULL::text[] AS relacl, NULL::text[] AS reloptions, NULL::text AS relpartbound
   FROM korvet_tables;
 
+-- A uinteger is sent with the type oid. asyncpg needs an array of those before it can read any other.
 CREATE TEMP VIEW pg_attribute AS SELECT
-  Owner AS attrelid, Name AS attname, Type AS atttypid, -1 AS attstattarget, typlen AS attlen, Position AS attnum,
+  Owner AS attrelid, Name AS attname, Type::uinteger AS atttypid, -1 AS attstattarget, typlen AS attlen, Position AS attnum,
   Modifier AS atttypmod, if(typlen < 0, 'x', 'p') AS attstorage, '' AS attcompression, false AS attnotnull,
   false AS atthasdef, '' AS attidentity, '' AS attgenerated, false AS attisdropped, 0::oid AS attcollation
   FROM korvet_columns JOIN pg_type ON oid = Type;

@@ -140,6 +140,10 @@ func (p *parser) query() Command {
 	if all[0].Is("explain") {
 		c.Tag = "EXPLAIN"
 	}
+	if nestingOf(all) > maxNesting {
+		p.fail(sqlstate.New(sqlstate.StatementTooComplex, "the query has more than %d levels of brackets and CASE", maxNesting), all[0].Start)
+	}
+
 	for i, l := range all {
 		if write := writeAt(all, i); write != "" {
 			return p.refuseWrite(write)
@@ -156,6 +160,23 @@ func (p *parser) query() Command {
 	}
 	p.rest = nil
 	return c
+}
+
+// maxNesting bounds the recursion of a query's translation. DuckDB's own limit is 1,000 levels of any expression.
+const maxNesting = 500
+
+func nestingOf(query sqltext.Lexemes) (deepest int) {
+	depth := 0
+	for _, l := range query {
+		switch {
+		case l.Is("( [ { case"):
+			depth++
+		case l.Is(") ] } end"):
+			depth = max(depth-1, 0)
+		}
+		deepest = max(deepest, depth)
+	}
+	return deepest
 }
 
 // writeAt names the write that begins at a lexeme of a query, or returns "". Columns may be called update or delete.

@@ -132,7 +132,9 @@ func (s Settings) StatementTimeout() time.Duration {
 }
 
 // ShowsWarnings reports whether the client wants warnings.
-func (s Settings) ShowsWarnings() bool { return s.value("client_min_messages") != "error" }
+func (s Settings) ShowsWarnings() bool {
+	return !strings.EqualFold(s.value("client_min_messages"), "error")
+}
 
 func find(name string) (*setting, *sqlstate.Error) {
 	i := slices.IndexFunc(table, func(s setting) bool { return strings.EqualFold(s.name, name) })

@@ -5,7 +5,7 @@ import "testing"
 func TestOffsetsHaveTheirSignsAsInPostgreSQL(t *testing.T) {
 	for given, want := range map[string]string{
 		"2": "Etc/GMT-2", "-3": "Etc/GMT+3", "GMT-01:00": "Etc/GMT-1", "UTC+5": "Etc/GMT+5", "+02:00": "Etc/GMT+2",
-		"0": "Etc/GMT+0", "utc": "UTC", "America/Argentina/Salta": "America/Argentina/Salta",
+		"0": "Etc/GMT+0", "utc": "UTC", "america/new_york": "America/New_York", "America/Argentina/Salta": "America/Argentina/Salta",
 	} {
 		s, _, err := Settings{}.Set("TimeZone", []string{given}, false)
 		if err != nil || s.Zone().String() != want {

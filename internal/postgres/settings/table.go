@@ -31,18 +31,18 @@ var table = []setting{
 	{"application_name", "", true, anything},
 	{"bytea_output", "hex", false, only("hex")},
 	{"client_encoding", "UTF8", true, only("UTF8", "utf-8", "'utf-8'", "unicode", "sql_ascii")},
-	{"client_min_messages", "notice", false, lowerCase},
+	{"client_min_messages", "notice", false, anything},
 	{"DateStyle", "ISO, MDY", true, only("ISO, MDY", "iso", "iso,mdy", "iso, ymd", "iso, dmy")},
 	{"default_transaction_isolation", "read committed", false, isolation},
 	// This is off, because clients that look for a primary would otherwise refuse the server.
-	{"default_transaction_read_only", "off", true, lowerCase},
+	{"default_transaction_read_only", "off", true, anything},
 	{"extra_float_digits", "1", false, floatDigits},
 	{"idle_in_transaction_session_timeout", "0", false, duration}, // An idle transaction holds nothing.
 	{"in_hot_standby", "off", true, nil},
 	{"integer_datetimes", "on", true, nil},
 	{"IntervalStyle", "postgres", true, only("postgres")},
 	{"is_superuser", "off", true, nil},
-	{"jit", "off", false, lowerCase},
+	{"jit", "off", false, anything},
 	{"lc_collate", "C", false, nil},
 	{"lc_ctype", "C.UTF-8", false, nil},
 	{"lock_timeout", "0", false, duration}, // There are no locks.
@@ -81,8 +81,7 @@ func (s *setting) read(text, current string) (value string, warning, _ *sqlstate
 	return value, nil, nil
 }
 
-func anything(value string) (string, error)  { return value, nil }
-func lowerCase(value string) (string, error) { return strings.ToLower(value), nil }
+func anything(value string) (string, error) { return value, nil }
 
 // only accepts one value, and others that have the same effect here.
 func only(value string, others ...string) func(string) (string, error) {

@@ -11,17 +11,19 @@ import (
 )
 
 func timeZone(value string) (string, error) {
-	if strings.EqualFold(value, "utc") || strings.EqualFold(value, "gmt") {
-		value = strings.ToUpper(value)
+	// PostgreSQL ignores the case of a name, and these spellings cover nearly all.
+	titled := wordStart.ReplaceAllStringFunc(strings.ToLower(value), strings.ToUpper)
+	for _, spelling := range []string{value, titled, strings.ToUpper(value)} {
+		if findZone(spelling) != nil {
+			return spelling, nil
+		}
 	}
-	if findZone(value) == nil {
-		return "", errors.New("must be a name such as Europe/Rome, or an offset of whole hours")
-	}
-	return value, nil
+	return "", errors.New("must be a name such as Europe/Rome, or an offset of whole hours")
 }
 
 var (
-	zoneName = regexp.MustCompile(`^[A-Z][\w+-]*(/[\w+-]+){0,2}$`)
+	wordStart = regexp.MustCompile(`(^|[/_])[a-z]`)
+	zoneName  = regexp.MustCompile(`^[A-Z][\w+-]*(/[\w+-]+){0,2}$`)
 	// An offset in POSIX's notation, which Java's zones arrive in, counts westward. A plain number counts eastward.
 	posixOffset = regexp.MustCompile(`^(?i)(?:(?:GMT|UTC)([-+]?\d\d?)(?::00)?|([-+]?\d\d?):00)$`)
 )

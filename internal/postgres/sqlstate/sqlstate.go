@@ -58,6 +58,7 @@ const (
 	OutOfMemory               Code = "53200"
 	TooManyConnections        Code = "53300"
 	ProgramLimitExceeded      Code = "54000"
+	StatementTooComplex       Code = "54001"
 	NotInPrerequisiteState    Code = "55000"
 	CannotChangeSetting       Code = "55P02"
 	QueryCanceled             Code = "57014"

@@ -40,7 +40,7 @@ func InferTypes(query string, declared []uint32, bind engine.Binder) ([]uint32, 
 		return oids, nil
 	}
 
-	in := inference{query: query, lexemes: sqltext.Lex(query), bind: bind, probed: map[int]types.Type{}}
+	in := inference{query: query, lexemes: sqltext.Lex(query), bind: bind, probed: map[change]types.Type{}}
 	in.partners = in.lexemes.Partners()
 	var brackets []int // that are open
 	for i, l := range in.lexemes {
@@ -65,11 +65,17 @@ type inference struct {
 	lexemes  sqltext.Lexemes
 	partners []int
 	bind     engine.Binder
-	probed   map[int]types.Type // by the index of the first lexeme that the probe has replaced
+	probed   map[change]types.Type
+}
+
+// change replaces the lexemes from an index on.
+type change struct {
+	first       int
+	replacement string
 }
 
 const (
-	comparisons = "= <> != < <= > >="
+	comparisons = "= <> != < <= > >= @> <@ &&"
 	arithmetic  = "+ - * / %"
 	textual     = "like ilike || ~ ~* !~ !~* escape zone"
 )
@@ -84,6 +90,10 @@ func (in *inference) typeAt(i int, brackets []int) (types.Type, error) {
 		return in.typeNamedAt(i + 2), nil
 	case before.Is("limit offset first next"):
 		return typeOf(pgtype.Int8OID), nil
+	case before.Is("=>") && at(i-2).Is("secs"): // These are the named arguments of make_interval.
+		return typeOf(pgtype.Float8OID), nil
+	case before.Is("=>"):
+		return typeOf(pgtype.Int4OID), nil
 	case before.Is(textual), after.Is(textual), before.Is("select ,") && !isListed && after.Is("as , from"):
 		return types.Text(), nil
 	case before.Is("select") && after.Class == 0:
@@ -123,7 +133,7 @@ func (in *inference) typeNamedAt(start int) types.Type {
 	return found
 }
 
-// listedType handles x IN ($1, $2), x = ANY($1) and the arguments of functions.
+// listedType handles a parameter that is an item in brackets, as in x IN ($1, $2) and x = ANY($1).
 func (in *inference) listedType(i, opening int) (types.Type, error) {
 	closing := in.partners[opening]
 	word, operator := in.lexemes.At(opening-1), in.lexemes.At(opening-2)
@@ -141,7 +151,7 @@ func (in *inference) listedType(i, opening int) (types.Type, error) {
 	case word.Is("any all some"):
 		return types.Text().Array(), nil
 	}
-	return in.probe(i, i, misfit)
+	return in.itemType(i, opening)
 }
 
 // operandType probes with //, which the dialect does not replace.
@@ -165,11 +175,12 @@ func (in *inference) operandType(i int, operator sqltext.Lexeme) (other types.Ty
 
 // probe replaces a range of lexemes, and returns the type that DuckDB's error names, or the zero Type.
 func (in *inference) probe(first, last int, replacement string) (types.Type, error) {
-	known, isKnown := in.probed[first]
+	key := change{first, replacement}
+	known, isKnown := in.probed[key]
 	if isKnown || len(in.probed) >= maxProbes {
 		return known, nil
 	}
-	in.probed[first] = known
+	in.probed[key] = known
 
 	variant := in.query[:in.lexemes[first].Start] + " " + replacement + " " + in.query[in.lexemes[last].End:]
 	translated, err := SQL(variant)
@@ -182,8 +193,8 @@ func (in *inference) probe(first, last int, replacement string) (types.Type, err
 		return known, err
 	}
 
-	in.probed[first] = types.Of(strings.TrimSuffix(match[1]+match[2], "_LITERAL"))
-	return in.probed[first], nil
+	in.probed[key] = types.Of(strings.TrimSuffix(match[1]+match[2], "_LITERAL"))
+	return in.probed[key], nil
 }
 
 func typeOf(oid uint32) types.Type {

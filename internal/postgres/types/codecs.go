@@ -74,6 +74,14 @@ var uuidCodec = codec{
 	},
 }
 
+var oidCodec = codec{
+	text: sameText,
+	binary: func(dst, cell []byte) ([]byte, error) {
+		n, err := strconv.ParseUint(string(cell), 10, 32)
+		return binary.BigEndian.AppendUint32(dst, uint32(n)), err
+	},
+}
+
 func integerCodec(size int) *codec {
 	return &codec{text: sameText, binary: func(dst, cell []byte) ([]byte, error) {
 		n, err := strconv.ParseInt(string(cell), 10, 8*size)

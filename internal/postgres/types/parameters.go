@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -69,6 +70,8 @@ func (t Type) Sample() engine.Value {
 
 	text := "1"
 	switch t.OID {
+	case pgtype.TextOID, pgtype.VarcharOID:
+		text = "ms" // DuckDB reads a unit of time or a template for one when it binds, and this is both.
 	case pgtype.NumericOID:
 		text = "1.5"
 	case pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID:
@@ -128,8 +131,9 @@ func (t Type) binaryToText(codecs *pgtype.Map, data []byte) (string, error) {
 
 var (
 	numericText = regexp.MustCompile(`^(?i)-?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$`)
-	// zoneSuffix matches the offset after a time of day or after a date, where JDBC's driver puts one too.
-	zoneSuffix = regexp.MustCompile(`(:\d\d(?:\.\d+)?|-\d\d )\s*(?:Z|[-+]\d\d(?::?\d\d){0,2})( BC)?$`)
+	// dateOffset matches a date with an offset, as JDBC's driver sends it.
+	dateOffset   = regexp.MustCompile(`^(\d+-\d\d-\d\d) ([-+][\d:]+)$`)
+	clockAndZone = regexp.MustCompile(`^((?:[\d-]+[ T])?\d\d?:\d\d)(:\d\d(?:\.\d+)?)?\s*([-+][\d:]+|[A-Za-z][\w/+-]*)?$`)
 )
 
 // checkText handles the texts that DuckDB would read in another way.
@@ -150,22 +154,38 @@ func (t Type) checkText(text string) (string, error) {
 		err := pgtype.NewMap().Scan(t.OID, pgtype.TextFormatCode, []byte(trimmed), &b)
 		return strconv.FormatBool(b.Bool), err
 	case pgtype.DateOID, pgtype.TimeOID, pgtype.TimestampOID: // PostgreSQL ignores an offset, and DuckDB would apply it.
-		trimmed = zoneSuffix.ReplaceAllString(trimmed, "$1$2")
-		fallthrough
+		return checkMoment(dateOffset.ReplaceAllString(trimmed, "$1"), false)
 	case pgtype.TimestamptzOID:
-		return beforeChrist(trimmed), nil
+		return checkMoment(dateOffset.ReplaceAllString(trimmed, "$1 00:00:00$2"), true)
 	}
 	return text, nil
 }
 
-// beforeChrist moves the era from a timestamp's end to its date, where DuckDB expects it.
-func beforeChrist(text string) string {
+// checkMoment gives a time of day and its offset the one form that DuckDB reads.
+func checkMoment(text string, keepsOffset bool) (string, error) {
 	text, isBC := strings.CutSuffix(text, " BC")
-	if !isBC {
-		return text
+	if match := clockAndZone.FindStringSubmatch(text); match != nil {
+		zone := match[3]
+		switch {
+		case strings.EqualFold(zone, "am"), strings.EqualFold(zone, "pm"):
+			return "", errors.New("the clock must have 24 hours")
+		case !keepsOffset, zone == "":
+			zone = ""
+		case slices.Contains([]string{"Z", "UTC", "GMT"}, strings.ToUpper(zone)):
+			zone = "+00"
+		case strings.Contains(zone, "/"):
+			zone = " " + zone
+		case zone[0] != '+' && zone[0] != '-': // DuckDB would take BST for Bangladesh's time.
+			return "", errors.New("a zone must be an offset, or a name such as Europe/Rome")
+		}
+		text = match[1] + cmp.Or(match[2], ":00") + zone
 	}
-	date, clock, _ := strings.Cut(text, " ")
-	return strings.TrimSpace(date + " (BC) " + clock)
+
+	if isBC { // DuckDB expects the era after the date.
+		date, clock, _ := strings.Cut(text, " ")
+		text = strings.TrimSpace(date + " (BC) " + clock)
+	}
+	return text, nil
 }
 
 // byteaEscape matches the escapes of bytea's older text form, and any other backslash.

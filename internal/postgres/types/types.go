@@ -43,7 +43,8 @@ var (
 		scalar(pgtype.BoolOID, pgtype.BoolArrayOID, "bool", "boolean", 1, 'B', "BOOLEAN", &boolCodec),
 		scalar(pgtype.Int2OID, pgtype.Int2ArrayOID, "int2", "smallint", 2, 'N', "SMALLINT,TINYINT,UTINYINT", integerCodec(2)),
 		scalar(pgtype.Int4OID, pgtype.Int4ArrayOID, "int4", "integer", 4, 'N', "INTEGER,USMALLINT", integerCodec(4)),
-		scalar(pgtype.Int8OID, pgtype.Int8ArrayOID, "int8", "bigint", 8, 'N', "BIGINT,UINTEGER", integerCodec(8)),
+		scalar(pgtype.Int8OID, pgtype.Int8ArrayOID, "int8", "bigint", 8, 'N', "BIGINT", integerCodec(8)),
+		scalar(pgtype.OIDOID, pgtype.OIDArrayOID, "oid", "oid", 4, 'N', "UINTEGER", &oidCodec),
 		scalar(pgtype.NumericOID, pgtype.NumericArrayOID, "numeric", "numeric", -1, 'N',
 			"DECIMAL,HUGEINT,UHUGEINT,UBIGINT,BIGNUM", &numericCodec),
 		scalar(pgtype.Float4OID, pgtype.Float4ArrayOID, "float4", "real", 4, 'N', "FLOAT", floatCodec(32)),
@@ -61,7 +62,6 @@ var (
 		scalar(pgtype.VarcharOID, pgtype.VarcharArrayOID, "varchar", "character varying", -1, 'S', "VARCHAR", nil),
 		scalar(pgtype.BPCharOID, pgtype.BPCharArrayOID, "bpchar", "character", -1, 'S', "VARCHAR", nil),
 		scalar(pgtype.NameOID, pgtype.NameArrayOID, "name", "name", 64, 'S', "VARCHAR", nil),
-		scalar(pgtype.OIDOID, pgtype.OIDArrayOID, "oid", "oid", 4, 'N', "BIGINT", nil),
 		scalar(pgtype.JSONBOID, pgtype.JSONBArrayOID, "jsonb", "jsonb", -1, 'U', "JSON", nil),
 	}
 )

@@ -70,8 +70,12 @@ func (e *Engine) awaitTurn(j *job, size size) (*schedule.Ticket, error) {
 	if request.Delay > timeout {
 		return nil, failure(Busy, "your quota allows the next query in %s", request.Delay.Round(time.Second))
 	}
+	others := "others to end (korvet.sql.max-concurrent)"
+	if request.IsLong {
+		others = "other large results to be read, which share half of korvet.sql.max-concurrent"
+	}
 	ctx, cancel := context.WithTimeoutCause(j.ctx, timeout,
-		failure(Busy, "the query has waited %s for others to end (korvet.sql.max-concurrent): try again later", timeout))
+		failure(Busy, "the query has waited %s for %s: try again later", timeout, others))
 	defer cancel()
 
 	ticket, err := e.scheduler.Acquire(ctx, request)

@@ -32,7 +32,6 @@ type feed struct {
 	cursor *Cursor
 	form   CellForm
 
-	ctx       context.Context // the cursor's
 	execution *execution
 	columns   []result.Column
 	warnings  []string
@@ -44,14 +43,13 @@ type feed struct {
 
 	held      []byte
 	heldBytes int64 // including those that were dropped
-	isCounted bool  // in Engine.heldBytes
-	err       error // from sending what was held
+	isKept    bool  // the result outlasts the query, and is counted in Engine.heldBytes
 }
 
 // feed runs a query, and returns when the cursor has taken its last row.
 func (e *Engine) feed(ctx context.Context, q Query, form CellForm, c *Cursor) error {
 	user := security.CallerFrom(ctx).Principal
-	f := &feed{engine: e, cursor: c, form: form, ctx: ctx, isLarge: e.largeResults.lookUp(user, q.Text)}
+	f := &feed{engine: e, cursor: c, form: form, isLarge: e.largeResults.lookUp(user, q.Text)}
 	if err := e.run(ctx, q, f); err != nil {
 		return err
 	}
@@ -62,15 +60,21 @@ func (e *Engine) feed(ctx context.Context, q Query, form CellForm, c *Cursor) er
 		e.largeResults.remember(user, q.Text, isStillLarge)
 	}
 
-	if f.isCounted {
-		defer e.heldBytes.Release(f.heldBytes)
-		f.sendHeld()
+	if !f.isKept {
+		return nil
 	}
-	return f.err
+
+	defer e.heldBytes.Release(f.heldBytes)
+	timeout := time.Duration(e.settings.StreamTimeoutMs) * time.Millisecond
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
+		failure(Timeout, "the result was not read within %s (korvet.sql.stream-timeout)", timeout))
+	defer cancel()
+	return f.sendHeld(ctx)
 }
 
-func (f *feed) isStream() bool { return f.isLarge }
-func (f *feed) hasBegun() bool { return f.cursor.Columns != nil }
+func (f *feed) isStream() bool     { return f.isLarge }
+func (f *feed) hasBegun() bool     { return f.cursor.Columns != nil }
+func (*feed) finish(time.Duration) {}
 
 func (f *feed) fetch(x *execution, columns []result.Column) error {
 	f.execution = x
@@ -105,7 +109,7 @@ func (f *feed) holdRows(query string) error {
 		return errNeedsStream
 	}
 	x.settings.Throttle(x.job.caller, 0, len(f.held)) // The pause falls on the caller's next query.
-	return nil
+	return f.keepOrSend()
 }
 
 func (f *feed) hold(part []byte) error {
@@ -123,13 +127,16 @@ func (f *feed) hold(part []byte) error {
 // holdPlan gives each line of the plan a row, as PostgreSQL does.
 func (f *feed) holdPlan() error {
 	plan, err := f.execution.drawPlan()
+	if err != nil {
+		return err
+	}
 	for line := range strings.SplitSeq(plan, "\n") {
 		f.held = fmt.Appendf(f.held, "\"%s\"\n", strings.ReplaceAll(line, `"`, `""`))
 	}
 
 	f.columns = planColumns()
 	f.heldBytes = int64(len(f.held))
-	return err
+	return f.keepOrSend()
 }
 
 func planColumns() []result.Column { return []result.Column{{Name: "QUERY PLAN", Type: "VARCHAR"}} }
@@ -147,22 +154,24 @@ func (f *feed) stream(part []byte) error {
 	return f.cursor.send(x.visit.ctx, f.sent)
 }
 
-// finish lets a held result wait for its reader without the query's slots, if there is memory for that.
-func (f *feed) finish(time.Duration) {
-	f.isCounted = f.engine.heldBytes.TryAcquire(f.heldBytes)
-	if !f.isCounted {
-		f.sendHeld()
+// keepOrSend lets a held result wait for its reader without the query's slots, if there is memory for that. Otherwise
+// the reader must take it within the query's time.
+func (f *feed) keepOrSend() error {
+	f.isKept = f.engine.heldBytes.TryAcquire(f.heldBytes)
+	if f.isKept {
+		return nil
 	}
+	return f.sendHeld(f.execution.visit.ctx)
 }
 
-func (f *feed) sendHeld() {
+func (f *feed) sendHeld(ctx context.Context) error {
 	f.cursor.open(f.columns, f.warnings)
 	for part := range slices.Chunk(f.held, partBytes) {
-		f.err = f.cursor.send(f.ctx, part)
-		if f.err != nil {
-			return
+		if err := f.cursor.send(ctx, part); err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 // writerFunc is an io.Writer that takes all bytes or fails.

@@ -110,8 +110,12 @@ func (x *execution) bind(sql string) (message string, err error) {
 		_, err = x.session.exchange("FROM "+describing(sql)+" LIMIT 0;", maxAnswerBytes)
 	}
 
-	if thrown, ok := errors.AsType[*exception](err); ok {
+	thrown, isException := errors.AsType[*exception](err)
+	switch {
+	case !isException:
+		return "", err
+	case thrown.Type == "Binder", thrown.Type == parserError:
 		return thrown.Message, nil
 	}
-	return "", err
+	return thrown.Message, x.session.do("begin again", "ROLLBACK; BEGIN;") // Other errors abort the transaction.
 }

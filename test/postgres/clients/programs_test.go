@@ -3,6 +3,7 @@ package clients
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -22,6 +23,10 @@ func TestPsql(t *testing.T) {
 	psql := func(command string) string { return run(t, "psql", "-XAt", "-U", "ann", w.url(), "-c", command) }
 
 	expect(t, run(t, "sh", "-c", w.recipe(t, "psql")+" -At"), "Oslo|7.25", "Rome|6.5")
+	readme, err := os.ReadFile("../../../README.md")
+	check(t, err)
+	line := strings.ReplaceAll(string(regexp.MustCompile("(?m)^psql .*").Find(readme)), "localhost:5433", w.address)
+	expect(t, run(t, "sh", "-c", line+" -At | sort"), "Oslo|7.25", "Rome|6.5")
 	expect(t, run(t, "sh", "-c", `echo "SELECT id FROM trips WHERE city = :'city'" | psql -At -v city=Oslo `+w.url()), "2")
 
 	expect(t, psql(`\dt`), "public|trips|table|ann", "public|zones|table|ann")
@@ -49,6 +54,10 @@ func TestPython(t *testing.T) {
 
 	expect(t, run(t, python, "-c", w.recipe(t, "psycopg")), "(6.5,)")
 	expect(t, run(t, python, "-c", w.recipe(t, "pandas and SQLAlchemy")), "6.5")
+
+	t.Run("asyncpg", func(t *testing.T) {
+		expect(t, run(t, python, source(t, "python/asynchronous.py"), w.url()), "1 12.30 [2.5]")
+	})
 
 	for _, driver := range []string{"psycopg", "psycopg2"} {
 		t.Run(driver, func(t *testing.T) {

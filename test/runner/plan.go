@@ -21,7 +21,7 @@ var concurrentPackages = []string{
 	"./internal/storage/batchcache", "./internal/storage/dictionary", "./internal/storage/l0",
 	"./internal/storage/partition", "./internal/storage/pressure", "./internal/storage/redisstream",
 	"./internal/storage/remote", "./internal/storage/worker", "./internal/util/buffer", "./internal/util/netio",
-	"./internal/web/console",
+	"./internal/postgres", "./internal/web/console",
 }
 
 // brokerPackages run with the race detector in the full level.
@@ -50,6 +50,7 @@ var core = slices.Concat(
 		{"internal/query/engine", "Guard|Exact|AfterManyRows", plain},
 	},
 	named("test/production", "TestMoreThanRedisHoldsPassesThroughBothTiers"),
+	named("test/postgres", "TestQueriesOnAnyBroker", "TestUsersHaveTheirRightsWhileTheyLast"),
 	named("test/readers", "TestMainJob", "TestEnginesReadWhatWasProduced", "TestEnginesSeeOneRowPerLiveKey"),
 	named("test/faults",
 		"TestBrokerKilledAtRandomMoments", "TestRedisKilledAtRandomMoments", "TestTiersUnderKills",

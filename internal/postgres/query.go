@@ -22,7 +22,7 @@ func (c *session) newQuery(ctx context.Context, p *portal) (engine.Query, error)
 	}
 	defer c.memory.giveBack(len(text) * lexedBytes)
 
-	sql, err := translate.SQL(text)
+	sql, err := c.server.translator.SQL(text)
 	if err != nil {
 		return engine.Query{}, err
 	}
@@ -56,7 +56,7 @@ func (c *session) parameterValues(p *portal, bind engine.Binder) (_ map[string]e
 	s := p.statement
 	oids := s.parameterOIDs
 	if !s.hasInferred {
-		oids, err = translate.InferTypes(s.command.Query, oids, bind)
+		oids, err = c.server.translator.InferTypes(s.command.Query, oids, bind)
 		if err != nil {
 			return nil, err
 		}

@@ -55,6 +55,7 @@ func TestQueriesOnAnyBroker(t *testing.T) {
 
 func hasBothSchemas(c client) {
 	c.expect("[[2]]", `SELECT count(*) FROM "public"."trips"`)
+	c.expect("[[2]]", `SELECT count(*) FROM korvet.public.trips`)
 	redistest.Eventually(c.t, "the copy", func() bool { return c.answer("SELECT count(*) FROM copied.trips") == "[[2]]" })
 
 	// Only the copied table has snapshots to travel to.

@@ -34,13 +34,13 @@ var mismatch = regexp.MustCompile(`(?:of type |'//\()(?:` +
 
 // InferTypes returns the types of a query's parameters, given those that the client has declared. An OID of 0 is
 // unknown, and stays so if the query gives no clue. Such a parameter is then like a constant in quotes.
-func InferTypes(query string, declared []uint32, bind engine.Binder) ([]uint32, error) {
+func (t Translator) InferTypes(query string, declared []uint32, bind engine.Binder) ([]uint32, error) {
 	oids := slices.Clone(declared)
 	if !slices.Contains(oids, 0) {
 		return oids, nil
 	}
 
-	in := inference{query: query, lexemes: sqltext.Lex(query), bind: bind, probed: map[change]types.Type{}}
+	in := inference{Translator: t, query: query, lexemes: sqltext.Lex(query), bind: bind, probed: map[change]types.Type{}}
 	in.partners = in.lexemes.Partners()
 	var brackets []int // that are open
 	for i, l := range in.lexemes {
@@ -50,17 +50,18 @@ func InferTypes(query string, declared []uint32, bind engine.Binder) ([]uint32, 
 		case in.partners[i] >= 0:
 			brackets = brackets[:len(brackets)-1]
 		case l.Class == sqltext.Parameter && oids[numberOf(l)-1] == 0:
-			t, err := in.typeAt(i, brackets)
+			found, err := in.typeAt(i, brackets)
 			if err != nil {
 				return nil, err
 			}
-			oids[numberOf(l)-1] = t.OID
+			oids[numberOf(l)-1] = found.OID
 		}
 	}
 	return oids, nil
 }
 
 type inference struct {
+	Translator
 	query    string
 	lexemes  sqltext.Lexemes
 	partners []int
@@ -183,7 +184,7 @@ func (in *inference) probe(first, last int, replacement string) (types.Type, err
 	in.probed[key] = known
 
 	variant := in.query[:in.lexemes[first].Start] + " " + replacement + " " + in.query[in.lexemes[last].End:]
-	translated, err := SQL(variant)
+	translated, err := in.SQL(variant)
 	if err != nil {
 		return known, nil // Only the variant is at fault, since the query has been translated.
 	}

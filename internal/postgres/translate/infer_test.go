@@ -9,7 +9,7 @@ import (
 
 func TestALongListOfParametersTakesOneProbe(t *testing.T) {
 	probes := 0
-	oids, err := InferTypes("SELECT 1 FROM t WHERE id IN ($1, $2, $3) LIMIT $4", []uint32{0, 23, 0, 0}, func(string) (string, error) {
+	oids, err := Translator{}.InferTypes("SELECT 1 FROM t WHERE id IN ($1, $2, $3) LIMIT $4", []uint32{0, 23, 0, 0}, func(string) (string, error) {
 		probes++
 		return "Cannot compare values of type DECIMAL(9,2) and type STRUCT(misfit BOOLEAN) - an explicit cast is required", nil
 	})
@@ -24,7 +24,7 @@ func FuzzTranslation(f *testing.F) {
 	f.Add("$1 = ) IN ($2 ] ( any ($3)")
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, c := range command.Parse(text) {
-			translated, err := SQL(c.Query)
+			translated, err := Translator{"korvet"}.SQL(c.Query)
 			if err != nil {
 				continue
 			}
@@ -33,7 +33,7 @@ func FuzzTranslation(f *testing.F) {
 					t.Fatalf("offset %d comes from %d", offset, origin)
 				}
 			}
-			_, _ = InferTypes(c.Query, make([]uint32, c.Parameters), func(string) (string, error) { return text, nil })
+			_, _ = Translator{}.InferTypes(c.Query, make([]uint32, c.Parameters), func(string) (string, error) { return text, nil })
 		}
 	})
 }

@@ -15,9 +15,14 @@ import (
 // Setup returns the value for engine.Translation.Setup.
 var Setup = sync.OnceValue(func() string { return dialect.Setup() + catalog.Setup() })
 
+// Translator translates the queries for one database.
+type Translator struct{ Database string }
+
 // SQL returns the value for engine.Translation.SQL. The parameter $1 becomes the variable 1.
-func SQL(query string) (sqltext.Edited, error) {
-	passes := []func(sqltext.Lexemes) ([]sqltext.Edit, error){nameColumns, catalog.Rewrite, dialect.Rewrite, readParameters}
+func (t Translator) SQL(query string) (sqltext.Edited, error) {
+	passes := []func(sqltext.Lexemes) ([]sqltext.Edit, error){
+		t.dropDatabase, nameColumns, catalog.Rewrite, dialect.Rewrite, readParameters,
+	}
 	edited := sqltext.Edited{Text: query}
 	lexemes := sqltext.Lex(query)
 	for _, pass := range passes {
@@ -32,6 +37,18 @@ func SQL(query string) (sqltext.Edited, error) {
 		}
 	}
 	return edited, nil
+}
+
+// dropDatabase shortens korvet.public.trips. DuckDB's catalog has another name, or korvet.trips would be ambiguous.
+func (t Translator) dropDatabase(query sqltext.Lexemes) (edits []sqltext.Edit, _ error) {
+	for i, l := range query {
+		schema := query.At(i + 2).Name()
+		isQualifier := query.At(i+1).Is(".") && query.At(i+3).Is(".") && (schema == engine.LiveSchema || schema == engine.CopiedSchema)
+		if isQualifier && l.Name() == t.Database {
+			edits = append(edits, sqltext.Edit{Start: l.Start, End: query[i+1].End, Replacement: " "})
+		}
+	}
+	return edits, nil
 }
 
 func nameColumns(query sqltext.Lexemes) ([]sqltext.Edit, error) {

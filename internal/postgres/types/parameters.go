@@ -16,8 +16,11 @@ import (
 	"github.com/korvet-io/korvet/internal/query/engine"
 )
 
-// maxNumericBytes bounds a numeric parameter as text. In the binary form, ten bytes can stand for 130,000 digits.
-const maxNumericBytes = 400
+// These bound a parameter as text. In the binary form of a numeric, ten bytes can stand for 130,000 digits.
+const (
+	maxNumericBytes = 400
+	maxArrayBytes   = 32 << 20
+)
 
 // Decode returns the value of a parameter of this type. nil is NULL.
 func (t Type) Decode(data []byte, isBinary bool) (engine.Value, error) {
@@ -47,6 +50,7 @@ func (t Type) decodeArray(data []byte, isBinary bool) (engine.Value, error) {
 	codecs := pgtype.NewMap()
 	list := make([]*string, len(elements))
 	var texts []string
+	bytes := 0
 	for i, element := range elements {
 		if element == nil {
 			continue
@@ -54,6 +58,11 @@ func (t Type) decodeArray(data []byte, isBinary bool) (engine.Value, error) {
 		text, err := t.decode(codecs, element, isBinary)
 		if err != nil {
 			return engine.Value{}, err
+		}
+
+		bytes += len(text)
+		if bytes > maxArrayBytes {
+			return engine.Value{}, fmt.Errorf("the array takes more than %d MiB as text", maxArrayBytes>>20)
 		}
 		list[i] = &text
 		texts = append(texts, text)

@@ -1,7 +1,7 @@
 package dialect
 
 import (
-	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,7 +12,8 @@ import (
 // synonyms has DuckDB's names for functions that need no macro. Those of jsonb are looked up as those of json.
 var synonyms = map[string]string{
 	"json_build_object": "json_object", "json_build_array": "json_array", "json_object_agg": "json_group_object",
-	"to_json": "to_json", "json_agg": "array_agg", "every": "bool_and", "character_length": macroPrefix + "char_length",
+	"row_to_json": macroPrefix + "to_json", "array_to_json": macroPrefix + "to_json",
+	"json_agg": "array_agg", "every": "bool_and", "character_length": macroPrefix + "char_length",
 }
 
 // setFunctions return rows in PostgreSQL, and their macros a list. Some have a column with a name of its own.
@@ -37,6 +38,10 @@ func (r *rewriter) rewriteCall(t term, isTable bool) (outer string) {
 		r.nameTableColumn(t, "")
 		return ""
 	}
+	if value, isEach := memberValues[name]; isEach && isTable {
+		r.rewriteEach(t, value)
+		return ""
+	}
 	if function := r.chooseFunction(name, t); function != "" {
 		r.replaceAt(t.name, function)
 	}
@@ -46,7 +51,11 @@ func (r *rewriter) rewriteCall(t term, isTable bool) (outer string) {
 	case returnsSet:
 		outer = "unnest"
 	case name == "json_agg":
-		outer = "to_json"
+		outer = macroPrefix + "to_json"
+	case name == "json_build_object", name == "json_object_agg":
+		r.rewriteJSONValues(t, 2)
+	case name == "json_build_array":
+		r.rewriteJSONValues(t, 1)
 	case name == "corr", name == "regr_slope", name == "regr_intercept":
 		outer = "dialect_null_for_nan"
 	case name == "sum":
@@ -86,10 +95,34 @@ func (r *rewriter) chooseFunction(name string, t term) string {
 	case name == "round" && r.numerics[t.coreEnd] > r.numerics[t.start] && r.find(r.terms(r.inside(t.name+1)), ",") < 0:
 		// The argument is likely a DOUBLE that stands for a numeric.
 		return "dialect_round_away"
+	case (name == "round" || name == "trunc") && r.endsWithColumn(t):
+		return "dialect_" + name + "_by"
+	case name == "date_trunc" && r.matches(t.name+2, longPeriod):
+		return "dialect_trunc_long"
+	case name == "coalesce" && r.endsWithArrayText(t):
+		return "dialect_coalesce"
+	case r.isGuarded && r.At(t.name).Is(guardedFunctions):
+		return guardedPrefix + name
 	case replacedFunctions()[name]:
 		return macroPrefix + name
 	}
 	return synonyms[name]
+}
+
+var longPeriod = regexp.MustCompile(`(?i)^(century|millennium)$`)
+
+// endsWithColumn reports whether the last of a call's several arguments is a column.
+func (s syntax) endsWithColumn(call term) bool {
+	terms := s.terms(s.inside(call.name + 1))
+	return len(terms) > 2 && terms[len(terms)-1].kind == reference && s.At(terms[len(terms)-2].start).Is(",")
+}
+
+// endsWithArrayText reports whether a call has two arguments, of which the second is a constant such as '{}'.
+func (s syntax) endsWithArrayText(call term) bool {
+	arguments := s.inside(call.name + 1)
+	terms := s.terms(arguments)
+	return s.matches(arguments.end-1, arrayText) && len(terms) > 2 && s.find(terms, ",") == len(terms)-2 &&
+		terms[len(terms)-1].kind == constant
 }
 
 func (r *rewriter) rewriteCastCall(t term, operand, target span) {
@@ -151,31 +184,5 @@ func (r *rewriter) separateWithCommas(t term) {
 	}
 	if field := r.At(t.name + 2); r.At(t.name).Is("extract") && from == 1 && field.Class == sqltext.Word {
 		r.replaceAt(t.name+2, "'"+field.Name()+"'")
-	}
-}
-
-// nameTableColumn names the column of a function in FROM. In PostgreSQL the function's alias stands for its value,
-// whereas DuckDB would take it for a struct of the row.
-func (r *rewriter) nameTableColumn(t term, ownName string) {
-	end := t.end
-	hasOrdinality := r.At(end).Is("with") && r.At(end+1).Is("ordinality")
-	if hasOrdinality {
-		end += 2
-	}
-
-	alias := end
-	if r.At(alias).Is("as") {
-		alias++
-	}
-	hasAlias := r.isName(alias) && !r.isKeyword(alias) && !r.At(alias).Is("left right full inner cross natural case end")
-	switch {
-	case !hasAlias:
-		function := r.At(t.name).Name()
-		r.insertAfter(end-1, " AS "+sqltext.Identifier(function)+"("+sqltext.Identifier(cmp.Or(ownName, function))+") ")
-	case r.At(alias + 1).Is("("):
-	case ownName != "" && r.ownersOfValue[r.At(alias).Name()]:
-		r.insertAfter(alias, "("+ownName+")")
-	default:
-		r.insertAfter(alias, "("+sqltext.Identifier(r.At(alias).Name())+")")
 	}
 }

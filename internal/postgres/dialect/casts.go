@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -25,8 +26,17 @@ func (r *rewriter) rewriteCast(operand, target span) (macro, rest string) {
 		return "", ""
 	}
 
+	if isText && r.needsReading(operand.start, name) {
+		r.insertBefore(operand.start, " dialect_read(NULL::"+name+", ")
+		r.insertAfter(operand.start, ")")
+	}
+
 	sizes := r.typeSizes(target)
 	switch name {
+	case "timestamptz":
+		if len(sizes) > 0 {
+			return "dialect_timestamptz", ", " + sizes[0]
+		}
 	case "numeric":
 		return r.numericMacro(operand, sizes)
 	case "text", "varchar", "bpchar":
@@ -44,12 +54,15 @@ func (r *rewriter) rewriteCast(operand, target span) (macro, rest string) {
 			return "dialect_time", ""
 		}
 	case "int2", "int4", "int8":
+		if isText && r.matches(operand.start, fractionText) {
+			r.err = errors.New("text with a fraction is not an integer: cast it to numeric first")
+		}
 		// DuckDB's average is a DOUBLE, whose half a cast would round to the even number.
 		if r.At(operand.start).Is("avg") && r.skipParentheses(operand.start+1) == operand.end {
 			return "dialect_round_to", ", '" + name + "'"
 		}
 	case "bytea":
-		if isText && isHexBytes(r.At(operand.start)) {
+		if isText && r.matches(operand.start, hexBytes) {
 			return "dialect_bytea", ""
 		}
 	}
@@ -78,7 +91,10 @@ func (s syntax) typeSizes(target span) (sizes []string) {
 	return sizes
 }
 
-var decimalText = regexp.MustCompile(`^[-+]?\d*\.?(\d*)$`)
+var (
+	decimalText  = regexp.MustCompile(`^[-+]?\d*\.?(\d*)$`)
+	fractionText = regexp.MustCompile(`^\s*[-+]?\d*\.\d+\s*$`)
+)
 
 func (r *rewriter) numericMacro(operand span, sizes []string) (macro, rest string) {
 	if len(sizes) > 0 {
@@ -93,23 +109,4 @@ func (r *rewriter) numericMacro(operand span, sizes []string) (macro, rest strin
 		}
 	}
 	return "dialect_numeric", ""
-}
-
-// hexBytes matches the text of a bytea. DuckDB would take only the first two digits for a byte.
-var hexBytes = regexp.MustCompile(`^\\x([[:xdigit:]]{2})*$`)
-
-func isHexBytes(l sqltext.Lexeme) bool {
-	text, isString := l.PlainString()
-	return isString && hexBytes.MatchString(text)
-}
-
-// rewriteConstant returns the macro for a constant that is compared with bytes, as in key = '\x6162'.
-func (r *rewriter) rewriteConstant(t term) (macro string) {
-	isCompared := r.At(t.start - 1).Is("= <> !=")
-	operand := r.At(t.start - 2)
-	if !t.isBare() || !isCompared || operand.Class == sqltext.Punctuation || operand.Is("text") || !isHexBytes(r.At(t.start)) {
-		return ""
-	}
-	r.insertAfter(t.start, ")")
-	return "dialect_bytea"
 }

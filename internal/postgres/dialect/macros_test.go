@@ -20,11 +20,13 @@ func TestFiltersOnPlainColumnsArePushedDown(t *testing.T) {
 	}
 
 	const table = "SET TimeZone = 'UTC'; " +
-		"CREATE TABLE t AS SELECT i, chr(97 + i::INTEGER) || 'b' AS s, to_timestamp(i) AS ts FROM range(20) AS r(i); "
+		"CREATE TABLE t AS SELECT i, chr(97 + i::INTEGER) || 'b' AS s, to_timestamp(10 * i) AS ts FROM range(20) AS r(i); "
 	for filter, pushed := range map[string]string{
-		`s LIKE 'c%'`:    `s>='c' AND s<'d'`,
-		`s::text = 'cb'`: `s='cb'`,
-		`i > 11 / 2`:     `i>5`,
+		`s LIKE 'c%'`:                `s>='c' AND s<'d'`,
+		`s::text = 'cb'`:             `s='cb'`,
+		`ts > '1970-01-01 00:01+00'`: `ts>'1970-01-01 00:01:00`,
+		`i > 5 AND 100 / i > 7`:      `i>5`,
+		`i > 11 / 2`:                 `i>5`,
 		`ts > to_timestamp('1970-01-01 00:00:05', 'YYYY-MM-DD HH24:MI:SS')`: `ts>'1970-01-01 00:00:05`,
 	} {
 		query := "SELECT sum(i) FROM t WHERE " + filter

@@ -25,7 +25,7 @@ func NameColumns(query sqltext.Lexemes) []sqltext.Edit {
 	}
 
 	n := namer{editor: editor{syntax: s}, firstColumns: map[int]string{}}
-	n.nameWithin(span{0, len(query)})
+	n.nameWithin(span{0, len(query)}, false)
 	return n.edits
 }
 
@@ -35,28 +35,38 @@ type namer struct {
 	firstColumns map[int]string
 }
 
-func (n *namer) nameWithin(within span) {
-	for i := within.start; i < within.end; i++ {
-		if n.partners[i] > 0 {
-			n.nameWithin(n.inside(i))
-			i = n.partners[i]
+// nameWithin names the columns in a range. isHidden tells that nothing outside of it reads their names.
+func (n *namer) nameWithin(within span, isHidden bool) {
+	terms := n.terms(within)
+	inFrom := false
+	for _, t := range terms {
+		if n.isClause(t) {
+			inFrom = n.At(t.start).Is("from")
+		}
+		for i := t.start; i < t.end; i++ {
+			if n.partners[i] > 0 {
+				n.nameWithin(n.inside(i), n.hidesNames(i, inFrom, isHidden))
+				i = n.partners[i]
+			}
 		}
 	}
 
-	// DuckDB would take a column of the outer query for a reference to the alias of the same name.
-	terms := n.terms(within)
-	owner := n.At(within.start - 2)
-	if owner.Is("exists") || owner.Is("lateral") && n.find(terms, "from") < 0 {
-		return
-	}
-
+	alias, listsNames := n.lateralAlias(within, terms)
+	sortKeys := n.sortKeys(terms)
+	isNeeded := func(name string) bool { return !isHidden && !listsNames || sortKeys[name] }
 	for i, t := range terms {
 		if !n.At(t.start).Is("select") {
 			continue
 		}
+
+		var names []string
 		for _, item := range n.selectItems(terms[i+1:]) {
-			name := n.nameItem(item)
+			name := n.nameItem(item, isNeeded)
+			names = append(names, name)
 			n.firstColumns[within.start] = cmp.Or(n.firstColumns[within.start], name)
+		}
+		if listsNames && i == 0 {
+			n.listColumns(alias, names)
 		}
 	}
 }
@@ -87,7 +97,7 @@ func (n *namer) selectItems(terms []term) (items [][]term) {
 }
 
 // nameItem returns the name of the item's column.
-func (n *namer) nameItem(item []term) string {
+func (n *namer) nameItem(item []term, isNeeded func(name string) bool) string {
 	last := item[len(item)-1]
 	lexeme := n.At(last.end - 1)
 	if n.endsWithAlias(item) {
@@ -100,7 +110,7 @@ func (n *namer) nameItem(item []term) string {
 	name, _ := n.nameOf(item)
 	isColumn := len(item) == 1 && last.kind == reference && last.isBare() && !lexeme.Is("null true false")
 	isUnfinished := last.kind == separator && !lexeme.Is("isnull notnull")
-	if !isColumn && !isUnfinished && !n.isSpecial(item) && isSafeAlias(name) {
+	if !isColumn && !isUnfinished && !n.isSpecial(item) && isSafeAlias(name) && isNeeded(name) {
 		n.insertAfter(last.end-1, " AS "+sqltext.Identifier(name)+" ")
 	}
 	return name

@@ -9,6 +9,7 @@ import (
 // operators has the macros for the operators that DuckDB's parser treats specially or refuses.
 var operators = map[string]string{
 	"~": "~@", "!~": "!~@", "->": "->@", "->>": "->>@", "#>": "@->", "#>>": "@->>", "?": "@@@",
+	"@>": "@>@", "<@": "<@@", "&&": "&&@",
 }
 
 var errSimilar = errors.New("SIMILAR TO needs one string or parameter as its pattern, without ESCAPE: use ~ instead")
@@ -25,6 +26,10 @@ func (r *rewriter) rewriteSeparator(i int) {
 		r.rewriteMembership(i, "=@")
 	case l.Is("<> !=") && next.Is("all"):
 		r.rewriteMembership(i, "<>@")
+	case l.Is("like ilike") && next.Is("any some all"):
+		r.rewritePatterns(i)
+	case l.Is("/ %") && r.isGuarded:
+		r.guardDivisor(i)
 	case l.Is("to") && r.At(i-1).Is("similar"):
 		r.rewriteSimilar(r.readTerm(i + 1))
 	}
@@ -45,6 +50,27 @@ func (r *rewriter) rewriteMembership(i int, operator string) {
 	case r.isName(array) && r.At(r.lastPart(array)+1).Is(")"):
 		r.replace(span{i, i + 2}, " "+operator+" ")
 	}
+}
+
+// rewritePatterns handles LIKE with ANY or ALL. The operator has a * for ILIKE, and a & if all patterns must match.
+func (r *rewriter) rewritePatterns(i int) {
+	if !r.At(i+2).Is("(") || r.At(i+3).Is("select with values") {
+		return
+	}
+
+	words := span{i, i + 2}
+	operator := "~~"
+	if r.At(i - 1).Is("not") {
+		words.start--
+		operator = "!~~"
+	}
+	if r.At(i).Is("ilike") {
+		operator += "*"
+	}
+	if r.At(i + 1).Is("all") {
+		operator += "&"
+	}
+	r.replace(words, " "+operator+"@ ")
 }
 
 func (r *rewriter) rewriteSimilar(pattern term) {
@@ -68,7 +94,11 @@ func (r *rewriter) rewriteAmongOperators(terms []term, within span) {
 
 	isArgument := r.At(within.start-2).Is("concat concat_ws") && before.Is("( ,") && after.Is(", )")
 	isJoined := before.Is("||") || after.Is("||")
-	isSubtraction := after.Is("-") && len(terms) > 2 && r.mayHaveAnyType(terms[2]) && !r.At(terms[2].end).Is(bindsTighterThanMinus)
+	isSubtraction := after.Is("-") && len(terms) > 2 && !r.At(terms[2].end).Is(bindsTighterThanMinus)
+	if isSubtraction && !r.mayHaveAnyType(terms[2]) {
+		isSubtraction = r.readDateLike(t, terms[2])
+	}
+
 	switch {
 	case isSubtraction && r.minuses[terms[2].end]-r.minuses[t.start] <= maxMinuses:
 		r.insertBefore(t.start, " dialect_minus(")

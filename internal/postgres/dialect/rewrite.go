@@ -35,7 +35,9 @@ func Rewrite(query sqltext.Lexemes) ([]sqltext.Edit, error) {
 		return nil, nil
 	}
 
-	r := rewriter{editor: editor{syntax: s}, ownersOfValue: map[string]bool{}}
+	r := rewriter{editor: editor{syntax: s}, ownersOfValue: map[string]bool{}, readers: map[int]string{}}
+	r.joined = s.joinedTables()
+	r.guards = countBefore(query, guardWords)
 	r.minuses = countBefore(query, "-")
 	r.numerics = countBefore(query, "/ avg numeric decimal")
 	for i, l := range query {
@@ -44,6 +46,7 @@ func Rewrite(query sqltext.Lexemes) ([]sqltext.Edit, error) {
 		}
 	}
 
+	r.isGuarded = r.hasGuardedFailure(span{0, len(query)}, false)
 	r.rewriteWithin(span{0, len(query)})
 	if r.err != nil {
 		return nil, r.err
@@ -55,9 +58,15 @@ type rewriter struct {
 	editor
 	err error
 	// These count lexemes up to each index. Numerics are those that can make a DOUBLE of PostgreSQL's numeric.
-	minuses, numerics []int
+	minuses, numerics, guards []int
 	// ownersOfValue has each x for which the query has x.value.
 	ownersOfValue map[string]bool
+	// joined has the tables whose rows an outer join may leave out.
+	joined map[string]bool
+	// readers has the start of the call that reads a constant, by the constant's index.
+	readers map[int]string
+	// isGuarded is set if a division by zero must give null.
+	isGuarded bool
 }
 
 func (r *rewriter) rewriteWithin(within span) {
@@ -65,6 +74,7 @@ func (r *rewriter) rewriteWithin(within span) {
 	isQuery := false
 	inFrom := false
 	terms := r.terms(within)
+	moved := r.moveGroupedUnnest(terms)
 	for i, t := range terms {
 		first := r.At(t.start)
 		if r.isClause(t) {
@@ -75,11 +85,13 @@ func (r *rewriter) rewriteWithin(within span) {
 		before := r.At(t.start - 1)
 		isTable := before.Is("join lateral") || inFrom && before.Is("from ,")
 		switch {
+		case moved[t.start]:
 		case t.kind == separator:
 			r.rewriteSeparator(t.start)
 		case before.Is("as") && t.kind != group, t.kind == call && r.definesTable(t):
 			r.rewriteBrackets(t)
 		default:
+			r.rewriteComparison(terms[i:])
 			r.rewriteAmongOperators(terms[i:], within)
 			r.rewriteOperand(t, isTable)
 		}
@@ -113,7 +125,11 @@ func (r *rewriter) rewriteOperand(t term, isTable bool) {
 	case call:
 		macros = append(macros, r.rewriteCall(t, isTable))
 	case constant:
-		macros = append(macros, r.rewriteConstant(t))
+		r.rewriteConstant(t)
+	case typedLiteral:
+		r.rewriteTypedLiteral(t)
+	case reference:
+		macros = append(macros, r.rewriteRow(t))
 	}
 	for _, target := range t.casts {
 		operand := span{t.start, target.start - 1}

@@ -9,6 +9,11 @@ CREATE TEMP MACRO "%"(a, b) AS
 CREATE TEMP MACRO postgres_mod(a, b) AS a % b;
 CREATE TEMP MACRO postgres_div(a, b) AS ((a - a % b) // b)::DECIMAL(38,0);
 
+-- The forms for a query in which a condition may guard a division.
+CREATE TEMP MACRO dialect_divisor(b) AS nullif(b, 0);
+CREATE TEMP MACRO guarded_mod(a, b) AS postgres_mod(a, dialect_divisor(b));
+CREATE TEMP MACRO guarded_div(a, b) AS postgres_div(a, dialect_divisor(b));
+
 -- In PostgreSQL the sum of integers is a bigint, and that of bigints a numeric, which decides how it is divided. DuckDB
 -- has a HUGEINT for both. So integers are summed as decimals, and decimals without a fraction as HUGEINTs. The sum's
 -- type then tells the two apart, and the common sum of bigints needs no cast for each row.
@@ -29,6 +34,10 @@ CREATE TEMP MACRO dialect_round_to(x, type_name) AS dialect_cast(round(x), type_
 CREATE TEMP MACRO postgres_trunc
     (x) AS cast_to_type(trunc(x), floor(x)),
     (x, scale) AS dialect_cast(trunc(dialect_push(x, scale), scale::INTEGER), 'DECIMAL(38,' || greatest(scale::INTEGER, 0) || ')');
+
+-- No DECIMAL can have a scale that differs from row to row.
+CREATE TEMP MACRO dialect_round_by(x, scale) AS round(dialect_push(x::DOUBLE, 0), scale::INTEGER);
+CREATE TEMP MACRO dialect_trunc_by(x, scale) AS trunc(dialect_push(x::DOUBLE, 0), scale::INTEGER);
 
 CREATE TEMP MACRO postgres_width_bucket(x, low, high, buckets) AS
     list_transform([floor((x::DOUBLE - low) * buckets / (high - low)) + 1], lambda dialect_bucket:

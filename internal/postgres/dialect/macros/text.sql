@@ -8,8 +8,18 @@ CREATE TEMP MACRO "~~*"(text, pattern) AS
 CREATE TEMP MACRO "!~~"(text, pattern) AS NOT (text ~~ pattern);
 CREATE TEMP MACRO "!~~*"(text, pattern) AS NOT (text ~~* pattern);
 
--- In PostgreSQL a dot also matches a line break, and \y, \m and \M are the edges of words.
-CREATE TEMP MACRO dialect_regexp(pattern) AS '(?s)' || regexp_replace(pattern, '((?:^|[^\\])(?:\\\\)*)\\[ymM]', '\1\\b', 'g');
+-- In PostgreSQL a dot also matches a line break, \y, \m and \M are the edges of words, and classes have all letters.
+-- Escaped backslashes and brackets get their codes first, so that the other steps need not count backslashes. A lambda
+-- here would make DuckDB compile the pattern for each row, wherever another lambda uses it.
+CREATE TEMP MACRO dialect_regexp(pattern) AS ('(?s)' || pattern)
+    .replace('\\', '\x5c').replace('\[', '\x5b').replace('\]', '\x5d')
+    .regexp_replace('\\[ymM]', '\\b', 'g')
+    .regexp_replace('(\[\^?\]?(?:\[:\w+:\]|[^\]])*)\\w', '\1[:word:]', 'g')
+    .replace('\w', '[[:word:]]')
+    .regexp_replace('(\[\^?\]?(?:\[:\w+:\]|[^\]])*)\\W', '\1[:^word:]', 'g')
+    .replace('\W', '[^[:word:]]')
+    .replace('[:word:]', '[:alnum:]_').replace('[:alnum:]', '\pL\p{Nd}').replace('[:alpha:]', '\pL')
+    .replace('[:upper:]', '\p{Lu}').replace('[:lower:]', '\p{Ll}');
 
 -- The parser turns ~ and !~ into full matches, so queries get other operators in their place.
 CREATE TEMP MACRO "~@"(text, pattern) AS regexp_matches(text, dialect_regexp(pattern)), (bits) AS ~bits;
@@ -27,18 +37,23 @@ CREATE TEMP MACRO dialect_group_count(pattern) AS
     len(regexp_extract_all(regexp_replace(pattern, '\\.|\[[^\]]*\]|\(\?', '', 'g'), '\('));
 CREATE TEMP MACRO dialect_group(text, pattern, number) AS regexp_extract_all(text, dialect_regexp(pattern), number::INTEGER)[1];
 
-CREATE TEMP MACRO postgres_regexp_match(text, pattern) AS CASE WHEN text ~@ pattern THEN list_transform(
-    generate_series(least(dialect_group_count(pattern), 1), dialect_group_count(pattern)),
-    lambda dialect_number: dialect_group(text, pattern, dialect_number)) END;
-CREATE TEMP MACRO postgres_regexp_matches(text, pattern) AS
-    list_filter([postgres_regexp_match(text, pattern)], lambda groups: groups IS NOT NULL);
+-- The check of the flags stays outside of the pattern, since error() would make DuckDB compile that for each row.
+CREATE TEMP MACRO dialect_if_flags(flags, x) AS
+    CASE WHEN regexp_matches(flags, '[^gicnm]') THEN error('only the flags g, i, c, n and m are supported') ELSE x END;
+CREATE TEMP MACRO dialect_flagged(pattern, flags) AS
+    if(regexp_matches(flags, 'i[^c]*$'), '(?i)', '') || if(regexp_matches(flags, '[nm]'), '(?m)', '(?s)') || dialect_regexp(pattern)[5:];
 
-CREATE TEMP MACRO dialect_flagged(pattern, flags) AS CASE
-    WHEN regexp_matches(flags, '[^gicnm]') THEN error('only the flags g, i, c, n and m are supported')
-    WHEN regexp_matches(flags, '[nm]') THEN '(?m)' || dialect_regexp(pattern)[5:]
-    ELSE dialect_regexp(pattern) END;
-CREATE TEMP MACRO postgres_regexp_replace(text, pattern, replacement, flags := '') AS regexp_replace(
-    text, dialect_flagged(pattern, flags), replace(replacement, '\&', '\0'), regexp_replace(dialect_constant(flags), '[^gi]', '', 'g'));
+-- Returns the list of the groups of each match. In FROM, a lambda cannot use a column of another table, so it is passed.
+CREATE TEMP MACRO dialect_matches(text, expression, count) AS list_transform(
+    list_transform([text], lambda dialect_subject: list_transform(generate_series(least(count, 1), count), lambda dialect_number:
+        regexp_extract_all(dialect_subject, expression, dialect_number::INTEGER))),
+    lambda groups: list_transform(generate_series(1, len(groups[1])), lambda number: list_transform(groups, lambda found: found[number])))[1];
+CREATE TEMP MACRO postgres_regexp_matches(text, pattern, flags := '') AS dialect_if_flags(flags,
+    dialect_matches(text, dialect_flagged(pattern, flags), dialect_group_count(pattern))[:if(contains(flags, 'g'), -1, 1)]);
+CREATE TEMP MACRO postgres_regexp_match(text, pattern, flags := '') AS postgres_regexp_matches(text, pattern, flags)[1];
+
+CREATE TEMP MACRO postgres_regexp_replace(text, pattern, replacement, flags := '') AS dialect_if_flags(flags, regexp_replace(
+    text, dialect_flagged(pattern, flags), replace(replacement, '\&', '\0'), regexp_replace(dialect_constant(flags), '[^g]', '', 'g')));
 CREATE TEMP MACRO postgres_regexp_split_to_table(text, pattern) AS regexp_split_to_array(text, dialect_regexp(pattern));
 
 -- DuckDB counts a negative start from the end, and a negative length backwards.
@@ -53,6 +68,14 @@ CREATE TEMP MACRO postgres_substring
         WHEN typeof(start) = 'VARCHAR' THEN dialect_group(text, start::VARCHAR, least(dialect_group_count(start::VARCHAR), 1))
         ELSE postgres_substr(text, start) END,
     (text, start, length) AS postgres_substr(text, start, length);
+
+-- The forms for a query in which a condition may guard against a negative length.
+CREATE TEMP MACRO guarded_substr
+    (text, start) AS postgres_substr(text, start),
+    (text, start, length) AS postgres_substr(text, start, CASE WHEN length::BIGINT >= 0 THEN length END);
+CREATE TEMP MACRO guarded_substring
+    (text, start) AS postgres_substring(text, start),
+    (text, start, length) AS guarded_substr(text, start, length);
 
 CREATE TEMP MACRO postgres_length(x) AS
     (CASE WHEN typeof(x) = 'BLOB' THEN octet_length(x::BLOB) ELSE length(x::VARCHAR) END)::INTEGER;

@@ -34,6 +34,9 @@ CREATE TEMP MACRO postgres_date_trunc
     (field, moment) AS date_trunc(field, dialect_moment(moment)),
     (field, moment, zone) AS timezone(zone, date_trunc(field, timezone(zone, moment::TIMESTAMPTZ)));
 
+-- Centuries and millennia begin with their year 1.
+CREATE TEMP MACRO dialect_trunc_long(field, moment) AS date_trunc(field, dialect_moment(moment) - INTERVAL 1 YEAR) + INTERVAL 1 YEAR;
+
 CREATE TEMP MACRO postgres_date_bin(stride, moment, origin) AS dialect_moment(moment) - to_microseconds(
     ((epoch_us(dialect_moment(moment)) - epoch_us(cast_to_type(origin, dialect_moment(moment)))) % epoch_us(stride::INTERVAL)
         + epoch_us(stride::INTERVAL)) % epoch_us(stride::INTERVAL));
@@ -47,16 +50,18 @@ CREATE TEMP MACRO postgres_make_interval(years := 0, months := 0, weeks := 0, da
 -- Translates a template of to_char into one of strftime. A pattern that has no counterpart stays behind a %!, which
 -- strftime refuses. What strftime cannot print itself is put between control characters for dialect_finish.
 CREATE TEMP MACRO dialect_pattern(pattern) AS coalesce(
-    MAP {
-        'Month': chr(1) || '%B         ' || chr(2), 'FMMonth': '%B', 'Mon': '%b', 'FMMon': '%b',
-        'Day': chr(1) || '%A         ' || chr(2), 'FMDay': '%A', 'Dy': '%a', 'FMDy': '%a',
-        'AM': '%p', 'PM': '%p', '%': '%%'
-    }[pattern],
+    list_transform([MAP {
+        'MONTH': chr(1) || '%B         ' || chr(2), 'FMMONTH': '%B', 'MON': '%b', 'FMMON': '%b',
+        'DAY': chr(1) || '%A         ' || chr(2), 'FMDAY': '%A', 'DY': '%a', 'FMDY': '%a', 'AM': '%p', 'PM': '%p'
+    }[upper(pattern)]], lambda word: CASE
+        WHEN regexp_matches(pattern, '^(FM|fm)?[a-z]+$') THEN chr(5) || word || chr(5)
+        WHEN regexp_matches(pattern, '^(FM|fm)?[A-Z]+$') THEN chr(4) || word || chr(4)
+        ELSE word END)[1],
     MAP {
         'YYYY': '%Y', 'FMYYYY': '%Y', 'YY': '%y', 'IYYY': '%G', 'IW': '%V', 'ID': '%u', 'Q': chr(3),
         'MM': '%m', 'FMMM': '%-m', 'DDD': '%j', 'DD': '%d', 'FMDD': '%-d',
         'HH24': '%H', 'FMHH24': '%-H', 'HH12': '%I', 'FMHH12': '%-I', 'HH': '%I', 'FMHH': '%-I',
-        'MI': '%M', 'SS': '%S', 'MS': '%g', 'US': '%f', 'OF': '%z'
+        'MI': '%M', 'SS': '%S', 'MS': '%g', 'US': '%f', 'OF': '%z', '%': '%%'
     }[upper(pattern)],
     CASE
         WHEN prefix(pattern, '"') THEN replace(trim(pattern, '"'), '%', '%%')
@@ -68,15 +73,19 @@ CREATE TEMP MACRO dialect_template(template) AS dialect_constant(list_reduce(
         'fm|fx|tm|th|tz|cc|rm|bc|ad|ff|[ap]\.m\.|.'), lambda pattern: dialect_pattern(pattern)),
     lambda joined, pattern: joined || pattern, ''));
 CREATE TEMP MACRO dialect_finish(text, template, moment) AS CASE
-    WHEN regexp_matches(template, 'Month|Day|Q|q')
-    THEN replace(regexp_replace(text, '\x01(.{9}) *\x02', '\1', 'g'), chr(3), quarter(moment)::VARCHAR)
+    WHEN regexp_matches(template, '(?i)mon|da?y|q|[ap]m') THEN list_reduce(
+        list_transform(regexp_extract_all(
+            replace(regexp_replace(text, '\x01(.{9}) *\x02', '\1', 'g'), chr(3), quarter(moment)::VARCHAR),
+            '\x04[^\x04]*\x04|\x05[^\x05]*\x05|[^\x04\x05]+'), lambda piece:
+            CASE ascii(piece) WHEN 4 THEN upper(piece[2:-2]) WHEN 5 THEN lower(piece[2:-2]) ELSE piece END),
+        lambda joined, piece: joined || piece, '')
     ELSE text END;
 
 CREATE TEMP MACRO postgres_to_char(moment, template) AS
     dialect_finish(strftime(dialect_moment(moment), dialect_template(template)), template, moment);
 
 CREATE TEMP MACRO dialect_parse_time(text, template) AS
-    strptime(text, regexp_replace(dialect_template(template), '\x01| *\x02', '', 'g'));
+    strptime(text, regexp_replace(dialect_template(template), '[\x01\x04\x05]| *\x02', '', 'g'));
 CREATE TEMP MACRO postgres_to_date(text, template) AS dialect_parse_time(text, template)::DATE;
 CREATE TEMP MACRO postgres_to_timestamp
     (seconds) AS to_timestamp(seconds),

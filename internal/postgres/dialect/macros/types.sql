@@ -46,10 +46,12 @@ CREATE TEMP MACRO dialect_text_once(x) AS list_transform([x], lambda once: diale
 CREATE TEMP MACRO dialect_varchar(x, length) AS left(dialect_text_once(x), length);
 
 -- An operand of || or concat, which may also be an array or bytes. DuckDB would join JSON values as text, where
--- PostgreSQL merges them.
+-- PostgreSQL merges them, and would let a null array make the result null.
 CREATE TEMP MACRO dialect_joinable(x) AS CASE
     WHEN typeof(x) = 'JSON' THEN error('JSON values cannot be joined or merged: cast them to text')
     WHEN typeof(x) IN ('DOUBLE', 'FLOAT') THEN cast_to_type(dialect_float_text(x), dialect_retype(x, 'DOUBLE|FLOAT', 'VARCHAR'))
+    WHEN suffix(typeof(x), ']') THEN coalesce(dialect_retype(x, 'DOUBLE|FLOAT', 'VARCHAR'),
+        cast_to_type('[]', dialect_retype(x, 'DOUBLE|FLOAT', 'VARCHAR')))
     ELSE dialect_retype(x, 'DOUBLE|FLOAT', 'VARCHAR') END;
 CREATE TEMP MACRO dialect_joinable_once(x) AS list_transform([x], lambda once: dialect_joinable(once))[1];
 
@@ -58,5 +60,31 @@ CREATE TEMP MACRO dialect_time(x) AS dialect_retype(x, 'TIMESTAMP WITH TIME ZONE
 -- Reads the hexadecimal form of a bytea.
 CREATE TEMP MACRO dialect_bytea(text) AS unhex(text[3:]);
 
--- Turns the text of an array, such as {1,2}, into that of a list.
-CREATE TEMP MACRO dialect_list_text(x) AS regexp_replace(x::VARCHAR, '(?s)^\s*\{(.*)\}\s*$', '[\1]');
+-- Turns the text of an array, such as {1,"a b"}, into that of a list, which has other rules for quotes.
+CREATE TEMP MACRO dialect_element_pattern() AS '\s*("(?:[^"\\]|\\.)*"|(?:[^\s",{}\\]|\\.)(?:\s*(?:[^\s",{}\\]|\\.))*)\s*';
+CREATE TEMP MACRO dialect_list_text(x) AS CASE
+    WHEN x IS NULL OR NOT regexp_matches(x::VARCHAR, '^\s*\{') THEN x::VARCHAR
+    WHEN regexp_full_match(x::VARCHAR, replace('(?s)\s*\{(@(,@)*|\s*)\}\s*', '@', dialect_element_pattern()))
+    THEN list_transform(regexp_extract_all(x::VARCHAR, '(?s)' || dialect_element_pattern(), 1), lambda element:
+        CASE WHEN upper(element) <> 'NULL' THEN regexp_replace(element, '(?s)\\(.)|"', '\1', 'g') END)::VARCHAR
+    ELSE error('the text is no array of one dimension: ' || x::VARCHAR) END;
+
+-- DuckDB needs seconds before an offset, and no space. It takes an abbreviation for a region, so that BST is Bangladesh.
+CREATE TEMP MACRO dialect_zoned_text(text) AS CASE
+    WHEN regexp_matches(text, '(?i)\s[a-z]{2,5}([-+][\d:]+)?\s*$') AND NOT regexp_matches(text, '(?i)\s(UTC|GMT)\s*$')
+    THEN error('the end of ' || text || ' is not supported: use 24 hours, and an offset or a name such as Europe/Rome')
+    ELSE regexp_replace(regexp_replace(trim(text), '(:[\d.]+)\s+([-+Z][\d:]*)$', '\1\2'), '([ T]\d+:\d\d)([-+Z ])', '\1:00\2') END;
+
+-- Reads a constant as a value of the type of other. A timestamp without a zone ignores an offset.
+CREATE TEMP MACRO dialect_read(other, text) AS cast_to_type(CASE
+    WHEN suffix(typeof(other), ']') THEN dialect_list_text(text)
+    WHEN typeof(other) = 'BLOB' AND prefix(text, '\x') THEN dialect_bytea(text)::VARCHAR
+    WHEN typeof(other) = 'TIMESTAMP WITH TIME ZONE' THEN dialect_zoned_text(text)
+    WHEN regexp_matches(typeof(other), '^(TIMESTAMP|DATE)')
+    THEN regexp_replace(text, '(?i)(:[\d.]+)\s*([-+][\d:]+|Z|UTC|[a-z]{2,4}T)\s*$', '\1')
+    WHEN typeof(other) = 'INTERVAL' THEN regexp_replace(text, '(?:\+|(-))\s*(\d)', '\1\2', 'g')
+    ELSE text END, other);
+CREATE TEMP MACRO dialect_coalesce(x, text) AS coalesce(x, dialect_read(dialect_retype(x, '"NULL"', 'VARCHAR'), text));
+
+CREATE TEMP MACRO dialect_timestamptz(x, digits) AS
+    coalesce(make_timestamptz(round(epoch_us(x::TIMESTAMPTZ)::DECIMAL(19,0), digits - 6)::BIGINT), x::TIMESTAMPTZ);

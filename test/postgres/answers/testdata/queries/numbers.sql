@@ -76,3 +76,6 @@ SELECT round(stddev(km)::numeric, 6), round(var_pop(riders), 4), round(corr(km, 
 
 -- the correlation with a constant
 SELECT corr(km, 1), regr_slope(km, 1), regr_intercept(km, 1), regr_r2(km, 1) FROM trips
+
+-- a column as the scale
+SELECT round(km::numeric, riders)::float, trunc(fare, t.riders)::float FROM trips t ORDER BY id

@@ -45,3 +45,15 @@ SELECT date_trunc($1, started), to_char(started, $2), started AT TIME ZONE $3 FR
 -- parameter: \x6162
 -- parameter: 00000000-0000-0000-0000-000000000000
 SELECT id FROM edges WHERE flag = $1 OR bytes = $2 OR token = $3 ORDER BY id
+
+-- operators with an array as a parameter
+-- parameter: {night}
+-- parameter: {airport,O'Hare}
+-- parameter: {}
+-- parameter: {r%,o%}
+SELECT tags @> $1, tags && $2, tags = $3, city ILIKE ANY ($4) FROM trips ORDER BY id
+
+-- a key and a timestamp with a precision
+-- parameter: tip
+-- parameter: 2026-03-29 00:00:00.1234+02
+SELECT note::json ->> $1, $2::timestamp(3) with time zone FROM trips ORDER BY id

@@ -105,3 +105,49 @@ SELECT * FROM generate_series(1, 2)
 -- a sample
 -- differs (Errors): ends with 42601, not rows
 SELECT count(*) FROM trips TABLESAMPLE BERNOULLI (100)
+
+-- a subquery's name does not hide an outer column
+SELECT (SELECT t.km::int WHERE km > 3.6), (SELECT km::int), id IN (SELECT t.km::int - 1 UNION SELECT t.km::int WHERE km > 3.6) AS found,
+    (SELECT count(*) FROM trips GROUP BY city ORDER BY count DESC LIMIT 1), ARRAY(SELECT t.km::int WHERE km < 4) AS list
+FROM trips t ORDER BY id
+
+-- a lateral subquery's name does not hide an outer column
+SELECT x.km, y.* FROM trips t LEFT JOIN LATERAL (SELECT t.km::int FROM drivers d WHERE d.id = 1 AND km < 4) x ON true,
+    LATERAL (SELECT fare::int, 1 AS one, upper(city)) AS y
+ORDER BY t.id
+
+-- a name does not hide a column in other clauses
+SELECT km::int, km + 0 AS exact, rank() OVER (ORDER BY km) FROM trips WHERE km < 4 ORDER BY -km
+
+-- a name does not hide a grouped column
+SELECT km::int, started::date, count(*) FROM trips GROUP BY km, started HAVING km < 4 ORDER BY km + 0, started
+
+-- a name does not hide a grouped column in a formula
+SELECT km::int, km * 2 AS twice, sum(km) OVER (ORDER BY km) FROM trips t GROUP BY t.km HAVING round(km * 10) < 40 AND km::text <> '2.5' ORDER BY km * -1
+
+-- a name does not hide the argument of an aggregate
+SELECT sum(sum), max(count) AS count, count(*) FROM (SELECT city, sum(km), count(*) FROM trips GROUP BY city) c
+GROUP BY count HAVING sum(sum) > 0.1 AND count < 3 AND max(count) > 0 ORDER BY sum(sum)
+
+-- an alias does not hide a grouped column
+SELECT max(km) * 10 AS km FROM trips GROUP BY km HAVING km < 4 ORDER BY km
+
+-- the row of an outer join
+SELECT count(t.*), count(t), count(DISTINCT t), count(*) FILTER (WHERE t IS NULL) AS unmatched, count(*) FILTER (WHERE t IS NOT NULL) AS complete,
+    count(row_to_json(t)) AS documents
+FROM drivers LEFT JOIN (SELECT driver_id, note FROM trips) t ON t.driver_id = drivers.id
+
+-- a column with the name of a joined table
+SELECT count(city), count(*) FILTER (WHERE city IS NULL) FROM drivers LEFT JOIN trips city ON city.driver_id = drivers.id
+
+-- grouping by the elements of an array
+SELECT unnest(tags), count(*) FROM trips GROUP BY 1 ORDER BY 1
+
+-- grouping by the alias of elements
+SELECT name, unnest(t.tags) tag, sum(km) FROM trips t JOIN drivers d ON d.id = driver_id WHERE km > 1 GROUP BY name, tag ORDER BY 1, 2
+
+-- grouping by the formula of elements
+SELECT unnest(tags) AS tag, count(*) FROM trips GROUP BY unnest(tags) ORDER BY unnest(tags)
+
+-- the elements of a grouped array
+SELECT unnest(tags), count(*) FROM trips GROUP BY tags ORDER BY 1, 2

@@ -84,3 +84,63 @@ SELECT id FROM trips WHERE note::jsonb @> '{"tip":2}'
 -- merging JSON
 -- differs (JSON): ends with 22000, not rows
 SELECT '{"a":1}'::jsonb || '{"b":2}'::jsonb
+
+-- quotes in the text of an array
+SELECT '{O''Brien,D''Arcy}'::text[], '{[a,b], c d ,"e\"f\\",NULL,"NULL",null,"",g\,h,"{}", (x:y)," z "}'::text[], '{ }'::int[],
+    'O''Brien' = ANY ('{O''Brien,D''Arcy}') AS found
+
+-- a wrong text of an array
+-- fails: 22P02
+-- differs (Errors): ends with 22000, not 22P02
+SELECT '{a,,"b}'::text[]
+
+-- comparing an array with a constant
+SELECT tags = '{}' AS a, '{night}' <> t.tags AS b, tags @> '{night}' AS c, tags && '{x,"short trip"}' AS d, '{night}' <@ tags AS e,
+    tags IN ('{}', '{night}') AS f, coalesce(tags, '{}'), coalesce(note, '{}'), note = '{"tip":null}' AS g, tags && ARRAY['night'] AS h
+FROM trips t ORDER BY id
+
+-- joining a null array
+SELECT tags || CASE WHEN paid THEN ARRAY['z'] END, ARRAY['y'] || tags FROM trips WHERE id < 6 OR paid ORDER BY id
+
+-- joining two null arrays
+-- differs (Text and arrays): both has ["{}"], not [NULL]
+SELECT tags || tags AS both FROM trips WHERE id = 6
+
+-- many patterns
+SELECT city LIKE ANY (ARRAY['R%', '%\_%']), city ILIKE ANY ('{r%,o%}'), city NOT LIKE ALL (ARRAY['R%', 'O%']), city LIKE ALL ('{R%,%e}'),
+    city NOT ILIKE ANY ('{r%,NULL}'), 'night' LIKE ANY (tags), (SELECT city LIKE ANY ('{O%}'))
+FROM trips ORDER BY id
+
+-- matches with flags
+SELECT regexp_match(city, '(O)(.)', 'i'), regexp_matches(city, '[ro](.)', 'gi') FROM trips ORDER BY id, 2
+
+-- the first match as a row
+SELECT id, m FROM trips, regexp_matches(city, 'o.?') m ORDER BY id
+
+-- classes in patterns
+SELECT regexp_replace('a_1 -]b\w', '\W+', '.', 'g'), regexp_replace('a-b]c.', '[]\w]', '', 'g'), 'a\w' ~ '^a\\w$', 'aB1' ~ '^[[:lower:]][[:upper:]][^[:alpha:]]$',
+    'a b' ~ '^a[\W]b', 'a w' ~ '\yw\y', regexp_replace('[a] b.c-d', '\[\w\]|[[:space:]]\w[\w.]', '#', 'g'), 'ab' ~ '^[a]\w$'
+
+-- classes have all letters, which the test's PostgreSQL with its locale C does not know
+-- differs (Text and arrays): words has ["Zürich_Genève"], not ["Z_rich_Gen_ve"]
+-- differs (Text and arrays): letters has ["t"], not ["f"]
+SELECT regexp_replace('Zürich, Genève', '\W+', '_', 'g') AS words, 'Zürich' ~ '^[[:alpha:]]+$' AS letters
+
+-- keys that look like paths
+SELECT j ->> '/p', j -> '*', j ->> '$', j ->> '', j ->> '$type', j ->> '0', j -> 'arr' ->> '0', j -> 'arr' ->> -1, j ->> 'a~"b',
+    j #>> '{arr,-1}', j #> '{arr,-2}', j #>> '{-1}', j #>> '{arr,-3}', j ->> 0
+FROM (SELECT '{"/p":1,"p":2,"*":3,"$":4,"":5,"$type":6,"0":7,"arr":[8,"x"],"a~\"b":9,"-1":10}'::json AS j) d
+
+-- timestamps in JSON
+SELECT to_json(started), to_json(started::timestamp), row_to_json(t), json_build_object('at', started, 'n', id + 1) ->> 'at',
+    json_build_array(started::text, started) ->> 0, json_build_array(id, started) ->> 1, to_json(ARRAY[started])
+FROM (SELECT id, started, day FROM trips) t ORDER BY id
+
+-- timestamps in aggregated JSON
+SELECT json_agg(started ORDER BY id) ->> 0, json_object_agg(city, started) ->> 'Oslo' FROM trips WHERE id = 3
+
+-- the members of a JSON object without an alias
+SELECT json_each_text.* FROM json_each_text('{"a":"x","b":null}')
+
+-- the members of a JSON object
+SELECT id, e.*, f.value FROM trips, json_each_text(note::json) e JOIN json_each('{"tip":1,"via":"x"}') f USING (key) ORDER BY id, key

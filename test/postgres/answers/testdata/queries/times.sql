@@ -10,7 +10,6 @@ SELECT date_trunc('hour', started), date_trunc('day', started), date_trunc('week
 FROM trips ORDER BY id
 
 -- truncation to a century
--- differs (Times): date_trunc has ["2000-01-01 00:00:00"], not ["2001-01-01 00:00:00"]
 SELECT date_trunc('century', timestamp '2026-01-01')
 
 -- fields
@@ -95,3 +94,46 @@ SELECT now() > started, current_date - 1 < current_date, now() - interval '1 hou
 
 -- the name of the present
 SELECT current_date FROM trips WHERE false
+
+-- forms of offsets
+SELECT '2026-03-25T10:00Z'::timestamptz AS a, timestamptz '2026-03-25 10:00+02' AS b, CAST('2026-03-25 10:00:00 +02:00' AS timestamptz) AS c,
+    timestamp with time zone '2026-03-25 10:00:00.5 -0230' AS d, '2026-03-25 10:00 UTC'::timestamptz AS e,
+    '2026-03-25 10:00:00+02'::timestamp AS f, timestamp '2026-03-25 10:00 CET' AS g, '2026-03-25 23:00-05'::date AS h
+
+-- offsets in comparisons
+SELECT started > '2026-03-28T23:29Z' AS a, '2026-03-29 01:30+02' = started AS b, day = '2026-03-28 23:00-05' AS c,
+    started NOT BETWEEN '2026-03-28 12:00:00 +0200' AND '2026-03-29 01:00:00 +02:00' AS d, city > '2026-03-28 10:00 CET' AS e
+FROM trips ORDER BY id
+
+-- an abbreviation in a cast
+-- differs (Times): ends with 22000, not rows
+SELECT '2026-07-01 10:00:00 BST'::timestamptz
+
+-- an abbreviation in a comparison
+-- differs (Times): ends with 22000, not rows
+SELECT id FROM trips WHERE started < '2026-07-01 10:00:00 PST'
+
+-- subtracting a constant
+SELECT (day - '2026-03-01')::int, started - '2026-03-01', started - '2026-03-01 10:00+02' FROM trips ORDER BY id
+
+-- a window over a period
+SELECT count(*) OVER (ORDER BY started RANGE BETWEEN '1 day' PRECEDING AND CURRENT ROW),
+    count(*) OVER (ORDER BY started RANGE BETWEEN interval '1 day' PRECEDING AND '12 hours' FOLLOWING)
+FROM trips ORDER BY id
+
+-- signs in an interval
+SELECT interval '1 month - 1 day', '1 day + 2 hours'::interval
+
+-- the precision of a timestamp
+SELECT started::timestamp(3) with time zone, CAST(started AS timestamptz(0)) FROM trips ORDER BY id
+
+-- the case of names of months and days
+SELECT to_char(started, 'DD MON YYYY HH12 am'), to_char(day, 'MONTH|day|FMmonth|DY|Mon PM'), to_date('05 MAR 2026', 'DD MON YYYY') FROM trips ORDER BY id
+
+-- a percentile of intervals
+-- differs (Times): ends with 42883, not rows
+SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY ended - started) FROM trips
+
+-- an offset after an abbreviation, which counts westwards
+-- differs (Times): ends with 22000, not rows
+SELECT '2026-07-01 10:00:00 UTC+2'::timestamptz

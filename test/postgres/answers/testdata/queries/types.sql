@@ -56,8 +56,14 @@ SELECT city::varchar(3) AS three, city::char(5) AS five FROM trips WHERE id = 1
 
 -- a fraction in the text of an integer
 -- fails: 22P02
--- differs (Numbers): ends with rows, not 22P02
+-- differs (Errors): ends with 0A000, not 22P02
 SELECT '1.5'::int
 
 -- bytes in a comparison
 SELECT id, length(bytes), encode(bytes, 'hex'), encode(bytes, 'base64') AS base64, convert_from(bytes, 'UTF8') FROM edges WHERE bytes = '\x6162'
+
+-- bytes in a list and on the left
+SELECT bytes IN ('\x6162', '\x'), '\x6162' = bytes, words = '\x6162', bytes NOT IN ('\x6162'), bytes > '\x6161' FROM edges ORDER BY id
+
+-- computed bytes in a comparison
+SELECT coalesce(bytes, bytes) = '\x6162', bytes || bytes = '\x61626162', bytes::text = '\x6162', CAST(bytes AS text) IN ('\x6162') FROM edges ORDER BY id

@@ -9,7 +9,7 @@ import (
 )
 
 // notRun matches the lines that install or start something, or that need programs which other suites test.
-var notRun = regexp.MustCompile(`(?m)^(?:\w+=\S+ )?(?:make |sudo |helm |scripts/|redis-server |kafka-\S+\.sh |` +
+var notRun = regexp.MustCompile(`(?m)^(?:\w+=\S+ )?(?:make |sudo |helm |psql |scripts/|redis-server |kafka-\S+\.sh |` +
 	`(?:bin/)?korvet server|export KORVET_STORAGE_REMOTE_PATH=|(?:bin/)?korvet (?:sql|duckdb|tables erase) |sleep )(?:.*\\\n)*.*\n`)
 
 // One installation goes through every page, so a page fails if it collides with the topics and groups of an earlier

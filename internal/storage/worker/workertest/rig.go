@@ -66,6 +66,9 @@ func On(t *testing.T, redis *redistest.Server) *Rig {
 		t.Fatal(problems)
 	}
 	r.Schema, r.LocalStore = schema, OpenLocalStore(t, r.Redis.URI())
+
+	// The store connects in the background. A reader that began before that would take it for a change of the server.
+	redistest.Eventually(t, "the first connection", func() bool { return r.LocalStore.Identity() != redisio.Identity{} })
 	return r
 }
 

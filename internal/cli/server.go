@@ -24,7 +24,6 @@ The settings that are needed most:
   --korvet.broker.port=9092           the port for Kafka clients
   --korvet.broker.advertised-host=H   the name by which clients on other machines reach this broker
   --korvet.http.port=8080             the port of the console, the schema registry and the catalog
-  --korvet.postgres.port=5433         a port for queries from psql and PostgreSQL's drivers (default: none)
   --korvet.redis.uri=URI              a Redis to use instead of the broker's own
   --korvet.redis.data-dir=DIR         the directory of the broker's own Redis
   --korvet.storage.remote.path=URI    the bucket or directory for tables

@@ -247,6 +247,7 @@ func (b *Broker) serve(ctx context.Context) error {
 			return err
 		}
 	}
+	p.createInitialUsers(ctx, b.auth.initial)
 	b.auth.followUsers(ctx, b.ports.useSASL())
 	if err := p.declareTopics(ctx); err != nil {
 		return err

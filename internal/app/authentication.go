@@ -32,6 +32,7 @@ type authentication struct {
 	kerberos *kerberos       // nil: no listener offers GSSAPI
 	subjects mapping.SubjectRules
 	logins   *loginRecorder
+	initial  users.Initial
 	users    atomic.Pointer[users.Store] // nil until Redis was reached
 }
 
@@ -46,6 +47,10 @@ func newAuthentication(p *process) (*authentication, error) {
 		return nil, fmt.Errorf("korvet.broker.ssl.principal-mapping-rules %w", err)
 	}
 	a.kerberos, err = newKerberos(p)
+	if err != nil {
+		return nil, err
+	}
+	a.initial, err = readInitialUsers(a.cfg.Login.InitialUsersFile)
 	if err != nil {
 		return nil, err
 	}

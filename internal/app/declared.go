@@ -26,7 +26,7 @@ const (
 	declareLaterPause = 2 * time.Second
 )
 
-var errNotCompared = errors.New("the object store has not been checked yet for topics that Redis has forgotten")
+var errNotCompared = errors.New("the object store has not been checked yet for what Redis has forgotten")
 
 // declareTopics creates the declared topics that are missing, with their tables. It fails if one is refused. An outage
 // must not keep the broker from serving its other topics, so the work then continues in the background.
@@ -59,7 +59,7 @@ func (d *declarer) attemptAtStart(ctx context.Context) error {
 	for {
 		err := d.attempt(ctx)
 		final := err == nil || errors.Is(err, api.ErrTopicRefused)
-		storeIsDown := d.mayBeRewound() && (d.parts.objectStore.down != nil || d.parts.rewind.Failure() != nil)
+		storeIsDown := d.parts.mayBeRewound() && (d.parts.objectStore.down != nil || d.parts.rewind.Failure() != nil)
 		lasting := storeIsDown || errors.Is(err, metadata.ErrFull)
 		if final || lasting || time.Now().After(deadline) {
 			return err
@@ -106,14 +106,14 @@ func (d *declarer) attempt(ctx context.Context) error {
 	return cmp.Or(refusals, failure, d.createTables(ctx))
 }
 
-// mayBeRewound reports whether Redis may lack topics or tables that are about to be restored from the store.
-func (d *declarer) mayBeRewound() bool { return d.parts.rewind != nil && !d.parts.rewind.Compared() }
+// mayBeRewound reports whether Redis may lack topics, tables or users that are about to be restored from the store.
+func (p *parts) mayBeRewound() bool { return p.rewind != nil && !p.rewind.Compared() }
 
 func (d *declarer) ensure(ctx context.Context, declared *config.DeclaredTopic) error {
 	p := d.parts
 
 	// A new topic would get a higher id than a forgotten one, which would then count as deleted.
-	if d.mayBeRewound() && topicNamed(p.store, declared.Name) == nil {
+	if d.parts.mayBeRewound() && topicNamed(p.store, declared.Name) == nil {
 		return errNotCompared
 	}
 	t, created, err := p.kafka.handler.EnsureTopic(ctx, declared.Name, cmp.Or(declared.Partitions, -1), declared.Configs)
@@ -164,7 +164,7 @@ func (d *declarer) createTables(ctx context.Context) error {
 	})
 
 	for len(d.tiered) > 0 && d.parts.provisioner != nil {
-		if d.mayBeRewound() {
+		if d.parts.mayBeRewound() {
 			return errNotCompared
 		}
 

@@ -409,6 +409,9 @@ func (p *parts) checkDefaults() error {
 		if err := p.store.Require(topicconfig.AutoTables); err != nil && isAuto {
 			return fmt.Errorf("remote-value-format=auto cannot be set yet for the topics %s: %w", pattern.Name, err)
 		}
+		if err := p.store.Require(topicconfig.TableHistory); err != nil && topicconfig.WantsHistory(pattern.Configs) {
+			return fmt.Errorf("table-retention-time cannot be set yet for the topics %s: %w", pattern.Name, err)
+		}
 	}
 
 	for name, layout := range p.cfg.DefaultLayouts {

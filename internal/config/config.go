@@ -41,6 +41,7 @@ type Config struct {
 	Declared     Declared
 
 	SchemaRegistry SchemaRegistry
+	RelativeToFile bool // the paths of the settings file were resolved against its folder
 }
 
 // Broker holds the settings of the Kafka listeners and request handling.

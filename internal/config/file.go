@@ -91,7 +91,7 @@ func (r *fileReader) add(name string, n *yaml.Node, text string) {
 		return
 	}
 	r.seen[current] = true
-	r.entries = append(r.entries, entry{name: current, shown: name, text: text, origin: r.origin(n)})
+	r.entries = append(r.entries, entry{name: current, shown: name, text: text, origin: r.origin(n), source: r.path})
 }
 
 func (r *fileReader) problem(name string, n *yaml.Node, message string) {

@@ -12,6 +12,13 @@ const fileSuffix = "-file"
 // fromFile reports whether the value may come from a file. URIs can hold passwords.
 func (s *setting) fromFile() bool { return s.secret || strings.HasSuffix(s.name, ".uri") }
 
+// IsSecret reports whether a setting's value is a secret. Such a setting has a sibling, with the suffix -file, that names
+// a file with the value.
+func IsSecret(name string) bool {
+	row := rowOf(name)
+	return row != nil && row.secret
+}
+
 // readSecrets replaces each entry that names a secret's file with one that holds the secret.
 func readSecrets(entries []entry) (resolved []entry, problems Problems) {
 	for _, e := range entries {

@@ -12,6 +12,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows := []setting{
 		{name: "korvet.namespace", def: "korvet", field: func(c *Config) any { return &c.Namespace }, check: namespace,
 			doc: "Prefix of every Redis key."},
+		relativeRow(),
 		declaredRow(),
 	}
 	rows = append(rows, memorySettings()...)

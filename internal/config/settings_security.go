@@ -41,6 +41,7 @@ type Login struct {
 	OAuth            OAuth
 	Kerberos         Kerberos
 	SubjectRules     string // for client certificates
+	InitialUsersFile string
 }
 
 // OAuth is the provider whose tokens are accepted.
@@ -63,6 +64,9 @@ const (
 	brokerGroup = "korvet.broker."
 	httpGroup   = "korvet.http."
 	oauthGroup  = brokerGroup + "sasl.oauthbearer."
+
+	// InitialUsersSetting names the file of the users with which a cluster begins.
+	InitialUsersSetting = brokerGroup + "sasl.initial-users-file"
 )
 
 func securitySettings() []setting {
@@ -106,6 +110,9 @@ func saslSettings() []setting {
 		{name: brokerGroup + "sasl.mechanisms", def: "SCRAM-SHA-256",
 			field: func(c *Config) any { return &c.Broker.SASL.Mechanisms }, check: saslMechanisms,
 			doc: "List of SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI and PLAIN. PLAIN requires TLS."},
+		{name: InitialUsersSetting, field: func(c *Config) any { return &c.Login.InitialUsersFile },
+			doc: "File with the [first users](authentication.md#users), as `korvet init` writes it. They are " +
+				"created if the cluster has never had a user."},
 		{name: oauthGroup + "jwks-endpoint-url", field: func(c *Config) any { return &c.Login.OAuth.KeysURL },
 			check: keysURL, canonical: units.Trim,
 			doc: "URL of the OAuth provider's keys: https, http or `file:///path`."},

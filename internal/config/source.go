@@ -50,6 +50,7 @@ type entry struct {
 	origin string
 	file   string // the file that text was read from, if it is a secret
 	env    bool   // shown is an environment variable, which has no dots or dashes
+	source string // the settings file, if the entry is from there
 }
 
 // read returns the entries of all sources in rising precedence, and the problems in the file's syntax.

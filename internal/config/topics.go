@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -51,6 +52,10 @@ var topicFields = []topicField{
 		set: patternWord("storage.layout", storageLayouts)},
 	{name: "retention-time", doc: "Default `retention.ms`, as a duration. -1 means no limit.",
 		set: patternTime("retention.ms", -1)},
+	{name: "table-retention-time",
+		doc: "`remote.storage.iceberg.retention.ms` of new topics, as a duration. -1 means no limit. It is left out " +
+			"for a compacted topic, a mirror, and a topic that keeps its records for longer.",
+		set: patternTime(topicconfig.TableRetention, -1)},
 	{name: "retention-bytes", doc: "Default `retention.bytes`. -1 means no limit.",
 		set: patternBytes("retention.bytes", -1, math.MaxInt64)},
 	{name: "local-retention-time",

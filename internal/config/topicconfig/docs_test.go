@@ -53,10 +53,10 @@ func TestTheGuideKeepsKorvetsSettingsFromMirrorMaker(t *testing.T) {
 }
 
 const pinnedSection = "## Pinned settings\n\n" +
-	"korvet pins five defaults on a topic, so that a later change of the server's settings does not affect it: " +
+	"korvet pins six defaults on a topic, so that a later change of the server's settings does not affect it: " +
 	"`storage.compression.type`, `storage.compression.dictionary.enabled`, a `remote.storage.enable` that comes from " +
-	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms` and " +
-	"`remote.storage.iceberg.column.prefix`. They are reported " +
+	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms`, " +
+	"`remote.storage.iceberg.column.prefix` and `remote.storage.iceberg.retention.ms`. They are reported " +
 	"as defaults, and stay when a change omits or deletes them. Recovery files, tables and " +
 	"[copies](../guides/migrating.md#copying-a-topic) keep their values.\n\n" +
 	"Versions before 0.6.0 did not record who chose a value. On their topics, it counts as pinned if korvet would " +

@@ -35,6 +35,23 @@ func (e *Effective) resolveHistory(own map[string]string) {
 	}
 }
 
+// defaultTableRetention stores a pattern's table retention for a new topic whose table can outlive its log.
+func (s *Schema) defaultTableRetention(topic string, own map[string]string) {
+	_, named := own[TableRetention]
+	wanted := s.inherited(topic, s.byName[TableRetention])[0].Value
+	if named || wanted == likeLog {
+		return
+	}
+
+	table, _ := strconv.ParseInt(wanted, 10, 64) // New has parsed it
+	log := s.number(topic, own, retentionMs)
+	outlivesLog := table < 0 || (log >= 0 && table >= log)
+	canHaveHistory := Tiered(own) && !Mirror(own) && !compacts(s.value(topic, own, cleanupPolicy))
+	if outlivesLog && canHaveHistory {
+		own[TableRetention] = wanted
+	}
+}
+
 // checkHistory checks TableRetention against the topic's other settings. old is nil for a new topic.
 func (s *Schema) checkHistory(topic string, own, old map[string]string) error {
 	if !WantsHistory(own) {

@@ -21,7 +21,9 @@ const (
 
 // Pinnable returns the settings that korvet may pin. The default of each depends only on those before it.
 func Pinnable() []string {
-	return []string{storageCompression, storageDictionary, remoteStorageEnable, targetLagMs, ColumnPrefixName}
+	return []string{
+		storageCompression, storageDictionary, remoteStorageEnable, targetLagMs, ColumnPrefixName, TableRetention,
+	}
 }
 
 // SplitPins separates a topic's overrides from the list of the pinned ones, which is empty if none was recorded. The two

@@ -30,6 +30,7 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	s.enableTierIfShared(topic, own, s.value(topic, own, storageLayout))
 	s.defaultTargetLag(topic, own, nil)
 	s.defaultColumnPrefix(topic, own, nil)
+	s.defaultTableRetention(topic, own)
 	recordPins(own, given)
 	return own, s.checkConsistency(topic, own, nil)
 }

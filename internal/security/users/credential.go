@@ -137,15 +137,27 @@ func (p Parameters) validate() error {
 	return nil
 }
 
+// CheckName refuses a name that a user cannot have.
+func CheckName(name string) error {
+	switch {
+	case name == "" || len(name) > maxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
+		return fmt.Errorf("a user name must be 1 to %d bytes of UTF-8 without control characters", maxNameBytes)
+	case name == security.AnonymousName || name == "*":
+		return fmt.Errorf("the user name %s is reserved", name)
+	}
+	return nil
+}
+
 // Validate returns why a credential cannot be stored.
 func (c *Change) Validate() error {
-	switch {
-	case c.Delete:
+	if c.Delete {
 		return nil
-	case c.User == "" || len(c.User) > maxNameBytes || !utf8.ValidString(c.User) || strings.ContainsFunc(c.User, unicode.IsControl):
-		return fmt.Errorf("a user name must be 1 to %d bytes of UTF-8 without control characters", maxNameBytes)
-	case c.User == security.AnonymousName || c.User == "*":
-		return fmt.Errorf("the user name %s is reserved", c.User)
+	}
+	if err := CheckName(c.User); err != nil {
+		return err
+	}
+
+	switch {
 	case len(c.Salt) == 0 || len(c.Salt) > maxSaltBytes:
 		return fmt.Errorf("a salt must have 1 to %d bytes", maxSaltBytes)
 	case len(c.SaltedPassword) == 0:

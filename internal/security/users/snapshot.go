@@ -36,11 +36,15 @@ type verifiedPassword struct{ digest, clientKey []byte }
 // decodeUser returns nil unless value is a usable record.
 func decodeUser(value string) *user {
 	var u user
-	unusable := func(c Credential) bool { return c.validate() != nil || len(c.StoredKey) != c.Mechanism.Hash()().Size() }
-	if json.Unmarshal([]byte(value), &u) != nil || len(u.Credentials) == 0 || slices.ContainsFunc(u.Credentials, unusable) {
+	if json.Unmarshal([]byte(value), &u) != nil || !usable(u.Credentials) {
 		return nil
 	}
 	return &u
+}
+
+func usable(credentials []Credential) bool {
+	damaged := func(c Credential) bool { return c.validate() != nil || len(c.StoredKey) != c.Mechanism.Hash()().Size() }
+	return len(credentials) > 0 && !slices.ContainsFunc(credentials, damaged)
 }
 
 // snapshot is the decoded hash.

@@ -96,12 +96,14 @@ func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[strin
 			writes[userPrefix+name] = after
 		}
 		if len(writes) > 0 && fields[secretField] == "" {
-			writes[secretField] = rand.Text() + rand.Text()
+			writes[secretField] = newSecret()
 		}
 		return writes, nil
 	})
 	return rejected, err
 }
+
+func newSecret() string { return rand.Text() + rand.Text() }
 
 // changeRecord returns a user's new record, which is empty if no credential is left.
 func changeRecord(record string, changes []Change) (string, error) {

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
@@ -41,5 +42,20 @@ func (r reports) Self() reportwire.Broker {
 	if !location.IsWildcard(c.Host) {
 		listener.Host = c.Host
 	}
-	return reportwire.Broker{Identity: identity, HTTP: listener}
+	return reportwire.Broker{Identity: identity, HTTP: listener, Postgres: p.postgresListener()}
+}
+
+func (p *parts) postgresListener() *reportwire.PostgresListener {
+	if !p.cfg.ServesPostgres() {
+		return nil
+	}
+
+	c := &p.cfg.Postgres
+	listener := &reportwire.PostgresListener{
+		Port: cmp.Or(c.AdvertisedPort, c.Port), Database: p.cfg.Namespace, TLS: p.cfg.HTTP.TLS.Enabled,
+	}
+	if c.Host != p.cfg.Broker.Host && !location.IsWildcard(c.Host) {
+		listener.Host = c.Host
+	}
+	return listener
 }

@@ -63,10 +63,15 @@ func (p *ports) open() (err error) {
 		p.http = tls.NewListener(p.http, certificate.Config())
 	}
 
-	if p.cfg.ServesPostgres() {
-		p.postgres, err = listen("korvet.postgres.port", p.cfg.Postgres.Host, p.cfg.Postgres.Port)
+	if !p.cfg.ServesPostgres() {
+		return nil
 	}
-	return err
+	p.postgres, err = listen("korvet.postgres.port", p.cfg.Postgres.Host, p.cfg.Postgres.Port)
+	if err != nil {
+		return err
+	}
+	p.cfg.Postgres.Port = portOf(p.postgres)
+	return nil
 }
 
 // servedListeners is empty for a standalone worker.

@@ -164,16 +164,20 @@ type aclRow struct {
 	Permission   string `json:"permission"`
 }
 
-func (f *aclsFlags) print(out io.Writer, bindings []acl.Binding) error {
+func aclRows(bindings []acl.Binding) []aclRow {
 	rows := make([]aclRow, len(bindings))
 	for i, b := range bindings {
 		rows[i] = aclRow{b.Resource.String(), b.Type.String(), b.Name, b.Principal, b.Host,
 			acl.OperationName(b.Operation), b.Permission.String()}
 	}
+	return rows
+}
+
+func (f *aclsFlags) print(out io.Writer, bindings []acl.Binding) error {
 	switch {
 	case f.json:
-		return printJSON(out, rows)
-	case len(rows) == 0:
+		return printJSON(out, aclRows(bindings))
+	case len(bindings) == 0:
 		_, err := fmt.Fprintln(out, "No ACLs match.")
 		return err
 	case f.add:
@@ -181,9 +185,13 @@ func (f *aclsFlags) print(out io.Writer, bindings []acl.Binding) error {
 	case f.remove:
 		fmt.Fprintln(out, "Removed:")
 	}
+	return printACLs(out, bindings)
+}
+
+func printACLs(out io.Writer, bindings []acl.Binding) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "RESOURCE\tPATTERN\tNAME\tPRINCIPAL\tHOST\tOPERATION\tPERMISSION")
-	for _, r := range rows {
+	for _, r := range aclRows(bindings) {
 		fmt.Fprintln(w, escape.Row([]string{r.ResourceType, r.PatternType, r.Name, r.Principal, r.Host, r.Operation,
 			r.Permission}))
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/setup"
 )
 
 // Exit codes.
@@ -39,9 +40,10 @@ type env struct {
 	rawOut   io.Writer // standard output as it is
 	err      io.Writer
 
-	serviceFile string // the installed service's settings; empty: none
-	serviceVars int    // how many variables at the end of vars are the service's
-	httpPort    string // of a broker that cannot say where its HTTP port is
+	serviceFile string                // the installed service's settings; empty: none
+	serviceVars int                   // how many variables at the end of vars are the service's
+	service     func() *setup.Service // finds the installed service, or returns nil
+	httpPort    string                // of a broker that cannot say where its HTTP port is
 }
 
 // usageError reports an invalid command line.
@@ -58,7 +60,7 @@ func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 	settings, args := config.SplitFlags(args)
 	checked := &checkedWriter{out: out}
 	e := &env{vars: vars, settings: settings, in: in, out: escape.Writer(checked), rawOut: out, err: stderr,
-		serviceFile: serviceFile, httpPort: "8080"}
+		serviceFile: serviceFile, service: setup.FindService, httpPort: "8080"}
 	root := newRoot(e)
 	e.args = protectComments(root, args)
 	root.SetArgs(e.args)
@@ -108,7 +110,8 @@ func newRoot(e *env) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "korvet",
 		Short: "A Kafka broker that stores records in Redis Streams and Iceberg tables",
-		Example: `  korvet server &
+		Example: `  korvet init laptop
+  korvet server &
   echo hello | korvet produce greetings
   korvet consume greetings --from-beginning`,
 		Version:       version(),
@@ -134,7 +137,7 @@ func newRoot(e *env) *cobra.Command {
 		newUsers(e), newMigrate(e), newRedis(e), newCluster(e), newTables(e), newRecover(e), newUpgrade(e),
 		newBackup(e), newVersion(e), newHealthcheck(e))
 	root.AddCommand(newProduce(e), newConsume(e), newSQL(e), newDuckDB(e), newSchemas(e), newDoctor(e), newProfile(e))
-	root.AddCommand(newGet(e))
+	root.AddCommand(newGet(e), newInit(e), newCertificates(e))
 	root.SetVersionTemplate(versionLine())
 	useCommonParsers(root)
 	e.addCompletions(root)

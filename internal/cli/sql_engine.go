@@ -44,20 +44,8 @@ func chooseEngine(ctx context.Context, e *env, session *duckdb.Session) (onBroke
 	return false, missing
 }
 
-// readAgreement reads one line from a terminal, where each read returns a line. An empty line means yes.
+// readAgreement reads one line from a terminal. An empty line means yes.
 func readAgreement(ctx context.Context, terminal io.Reader) bool {
-	agreed := make(chan bool, 1)
-	go func() { // It may outlive ctx, because reading cannot be interrupted.
-		line := make([]byte, 256)
-		n, err := terminal.Read(line)
-		answer := strings.ToLower(strings.TrimSpace(string(line[:n])))
-		agreed <- err == nil && strings.HasPrefix("yes", answer)
-	}()
-
-	select {
-	case yes := <-agreed:
-		return yes
-	case <-ctx.Done():
-		return false
-	}
+	line, err := readLine(ctx, terminal)
+	return err == nil && strings.HasPrefix("yes", strings.ToLower(strings.TrimSpace(line)))
 }

@@ -17,7 +17,7 @@ import (
 
 func newUsers(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "users create|set-password|delete|list",
+		Use:     "users create|create-app|set-password|delete|list",
 		Aliases: []string{"user"},
 		Short:   "Manage the users that log in with a password",
 		Long: `Manage the users that log in with a password.
@@ -31,7 +31,7 @@ profile, the Redis in /etc/korvet/korvet.yml, or the broker on localhost:9092.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newUsersList(e),
+	cmd.AddCommand(newUsersList(e), newUsersCreateApp(e),
 		userAction{verb: "create", short: "Create a user", done: "Created user", run: useradmin.Create, password: true,
 			skipFlag: "if-not-exists", skipError: useradmin.ErrExists}.command(e),
 		userAction{verb: "set-password", short: "Replace a user's password", done: "Changed the password of user",

@@ -34,7 +34,16 @@ const (
 // Broker is what a broker says of itself to any client that has logged in.
 type Broker struct {
 	endpoint.Identity
-	HTTP HTTPListener `json:"http"`
+	HTTP     HTTPListener      `json:"http"`
+	Postgres *PostgresListener `json:"postgres,omitempty"` // nil if the port is off
+}
+
+// PostgresListener says where clients reach a broker's PostgreSQL port.
+type PostgresListener struct {
+	Host     string `json:"host,omitempty"` // empty if it is the broker's advertised host
+	Port     int    `json:"port"`
+	Database string `json:"database"`
+	TLS      bool   `json:"tls"`
 }
 
 // HTTPListener says where a broker serves the catalog, the schema registry and the JSON API. It is zero if unknown.

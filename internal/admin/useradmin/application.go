@@ -1,0 +1,105 @@
+package useradmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/acladmin"
+	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/users"
+)
+
+// Application is a user with the rights that its clients need. A name that ends in * stands for all that begin so.
+type Application struct {
+	Name        string
+	Write, Read []string // topics
+	// Groups and TransactionalIDs default to the application's name, and to all names that begin with it and a dash.
+	Groups, TransactionalIDs []string
+}
+
+// ACLs returns the application's rights, with warnings about those that probably match nothing. They do not include the
+// creation of topics.
+func (a Application) ACLs() (_ []acl.Binding, warnings []string, _ error) {
+	if err := users.CheckName(a.Name); err != nil {
+		return nil, nil, err
+	}
+	principal := units.UserPrefix + a.Name
+	if parts := units.SplitPrincipals(principal); len(parts) != 1 || parts[0] != principal || strings.Contains(a.Name, "*") {
+		return nil, nil, errors.New("an application's name must have no commas, semicolons or asterisks")
+	}
+	if len(a.Write)+len(a.Read) == 0 {
+		return nil, nil, errors.New("name the topics that it may use, with --write or --read")
+	}
+
+	groups := a.Groups
+	if len(groups) == 0 && len(a.Read) > 0 {
+		groups = a.ownNames()
+	}
+	transactionalIDs := a.TransactionalIDs
+	if len(transactionalIDs) == 0 && len(a.Write) > 0 {
+		transactionalIDs = a.ownNames()
+	}
+
+	var bindings []acl.Binding
+	allow := func(op acl.Operation, resource acl.ResourceType, names []string) {
+		for _, name := range names {
+			bindings = append(bindings, acl.Binding{
+				Pattern: patternOf(resource, name), Principal: principal, Host: acl.Wildcard, Operation: op, Permission: acl.Allow,
+			})
+		}
+	}
+	allow(acl.Write, acl.Topic, a.Write)
+	allow(acl.Read, acl.Topic, a.Read)
+	allow(acl.Read, acl.Group, groups)
+	allow(acl.Write, acl.TransactionalID, transactionalIDs)
+	return acladmin.Parse(bindings)
+}
+
+// ownNames does not give the application shop the groups of the application shopping.
+func (a Application) ownNames() []string { return []string{a.Name, a.Name + "-*"} }
+
+func patternOf(resource acl.ResourceType, name string) acl.Pattern {
+	if prefix, ok := strings.CutSuffix(name, acl.Wildcard); ok && prefix != "" {
+		return acl.Pattern{Resource: resource, Type: acl.Prefixed, Name: prefix}
+	}
+	return acl.Pattern{Resource: resource, Type: acl.Literal, Name: name}
+}
+
+// CreateApplication adds a user and its ACLs, and returns all ACLs that name it: a deleted user's stay in force.
+//
+// The user comes last, so that the operation can be repeated after any failure that leaves it out.
+func CreateApplication(ctx context.Context, b Broker, name, password string, bindings []acl.Binding) ([]acl.Binding, error) {
+	credentials, err := users.SetDefaultPassword(name, password)
+	if err != nil {
+		return nil, err
+	}
+	existing, err := b.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if existing[name] != nil {
+		return nil, ErrExists
+	}
+
+	_, err = acladmin.Create(ctx, b.Client, bindings)
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return nil, fmt.Errorf("%w; without ACLs every user may do everything, so 'korvet users create' is enough", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	all, err := acladmin.List(ctx, b.Client, []acl.Filter{{
+		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Principal: new(units.UserPrefix + name), Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	}})
+	if err != nil {
+		return nil, err
+	}
+	return all, Create(ctx, b, name, credentials)
+}

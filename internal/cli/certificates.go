@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/setup"
+)
+
+func newCertificates(e *env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "certificates renew",
+		Aliases: []string{"certificate"},
+		Short:   "Renew the certificates that 'korvet init' has created",
+		Args:    noArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newCertificatesRenew(e))
+	return cmd
+}
+
+type renewFlags struct {
+	dir   string
+	hosts []string
+	json  bool
+}
+
+func newCertificatesRenew(e *env) *cobra.Command {
+	var f renewFlags
+	cmd := &cobra.Command{
+		Use:   "renew",
+		Short: "Give each broker a certificate for two more years",
+		Long: `Give each broker a certificate for two more years, from the authority that 'korvet init' has put into the folder
+admin. A running broker takes the new file within a second. Its key stays, and clients need no change.
+
+For a cluster, run it where you ran 'korvet init cluster', and copy each machine's new certificate to that machine.`,
+		Example: `  sudo korvet certificates renew
+  korvet certificates renew --dir cluster --add-host kafka.example.com`,
+		Args: noArgs,
+		RunE: func(*cobra.Command, []string) error { return f.run(e) },
+	}
+	cmd.Flags().StringVar(&f.dir, "dir", "", "`directory` of 'korvet init' (default: the working directory, or the service's)")
+	cmd.Flags().StringArrayVar(&f.hosts, "add-host", nil, "further `names` or IP addresses for every certificate")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print JSON")
+	return cmd
+}
+
+func (f *renewFlags) run(e *env) (err error) {
+	var hosts []string
+	if len(f.hosts) > 0 {
+		hosts, err = setup.ParseHosts(strings.Join(f.hosts, ","))
+	}
+	if err != nil {
+		return usageError{fmt.Errorf("--add-host: %w", err)}
+	}
+
+	renewed, err := setup.Renew(f.chooseDir(e), hosts, time.Now(), e.warn)
+	switch {
+	case errors.Is(err, setup.ErrNoAuthority):
+		return fmt.Errorf("%w; run it where 'korvet init' has written its files, or replace your own certificate's files yourself", err)
+	case errors.Is(err, os.ErrPermission) && len(renewed) == 0:
+		return fmt.Errorf("%w; run it as the user who ran 'korvet init', or with sudo", err)
+	case len(renewed) == 0:
+		return err
+	case f.json:
+		return errors.Join(printJSON(e.out, renewed), err)
+	}
+
+	for _, r := range renewed {
+		fmt.Fprintf(e.out, "Renewed %s until %s.\n", r.File, r.Expires.Format(time.DateOnly))
+	}
+	if renewed[0].Machine != "" {
+		fmt.Fprintln(e.out, "Copy each file over tls/broker.pem beside its machine's korvet.yml. No broker needs a restart.")
+	}
+	return err
+}
+
+func (f *renewFlags) chooseDir(e *env) string {
+	if _, err := os.Stat(setup.AdminFolder); f.dir != "" || err == nil {
+		return filepath.Clean(f.dir)
+	}
+	if service := e.service(); service != nil {
+		return service.Dir
+	}
+	return "."
+}

@@ -1,0 +1,259 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/korvet-io/korvet/internal/config/renamed"
+	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/setup"
+)
+
+// noStore is the value of --store for a cluster without tables.
+const noStore = "none"
+
+type initFlags struct {
+	kind               setup.Kind
+	dir, from, dataDir string
+	hosts              []string
+	machines           []string
+	profile            string
+	certificates       setup.OwnCertificates
+	records, rows      string
+
+	store, endpoint, region, keyID, secretFile string
+
+	yes, noDownload, skipStoreCheck bool
+	given                           func(flag string) bool
+}
+
+func (f *initFlags) define(flags *pflag.FlagSet) {
+	flags.StringVar(&f.dir, "dir", "", "write into this `directory` (default: the working directory, or the service's)")
+	flags.StringVar(&f.from, "from", "", "install this `directory`, which 'korvet init cluster' has made for this machine")
+	flags.StringVar(&f.dataDir, "data-dir", "", "`directory` of Redis's data (default: data, beside the settings)")
+	flags.StringArrayVar(&f.hosts, "host", nil, "a server's `names`, of which clients get the first (default: this machine's)")
+	flags.StringArrayVar(&f.machines, "machines", nil, "`names` of a cluster's 3, 5 or 7 machines, separated by commas")
+	flags.StringVar(&f.profile, "profile", "", "`name` of the administrator's profile, or none (default: the first host)")
+
+	flags.StringArrayVar(&f.certificates.Certificates, "cert-file", nil,
+		"PEM `file` of your own certificate; for a cluster, one for all machines or one for each, in order")
+	flags.StringArrayVar(&f.certificates.Keys, "key-file", nil, "PEM `file` of each certificate's key")
+	flags.StringVar(&f.certificates.Authority, "ca-file", "", "PEM `file` of their authority, unless the system trusts it")
+
+	flags.StringVar(&f.records, "keep-records", "", "how long topics keep records: a `duration` or forever (default 7d)")
+	flags.StringVar(&f.rows, "keep-rows", "", "how long tables keep rows: a `duration` or forever (default: as long as records)")
+
+	flags.StringVar(&f.store, "store", "", "`URL` of the bucket for tables, such as s3://bucket/korvet, or none")
+	flags.StringVar(&f.endpoint, "s3-endpoint", "", "`URL` of an S3 server other than Amazon's, or several URLs of one store")
+	flags.StringVar(&f.region, "s3-region", "", "`region` of the bucket")
+	flags.StringVar(&f.keyID, "s3-access-key-id", "", "access key `id` (default: each machine's own AWS credentials)")
+	flags.StringVar(&f.secretFile, "s3-secret-file", "", "`file` with the secret access key")
+	flags.BoolVar(&f.skipStoreCheck, "skip-store-check", false, "accept a bucket that is out of reach, or that has data to recover")
+
+	flags.BoolVar(&f.noDownload, "no-download", false, "do not install DuckDB, which runs SQL")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "ask nothing, and take the defaults")
+	f.given = flags.Changed
+}
+
+// checkUsage reads the kind, if it is given.
+func (f *initFlags) checkUsage(e *env, flags *pflag.FlagSet, args []string) (err error) {
+	if f.given("from") {
+		return checkOnlyFrom(e, flags, args)
+	}
+
+	switch {
+	case len(args) > 1:
+		return errors.New("name one of laptop, server and cluster")
+	case len(args) == 1:
+		f.kind, err = setup.ParseKind(args[0])
+	}
+	return err
+}
+
+// checkOnlyFrom refuses the choices that were made when the folder was.
+func checkOnlyFrom(e *env, flags *pflag.FlagSet, args []string) error {
+	surplus := len(args) > 0 || len(e.settings) > 0
+	flags.Visit(func(flag *pflag.Flag) {
+		surplus = surplus || !slices.Contains([]string{"from", "dir", "skip-store-check", "no-download", "yes"}, flag.Name)
+	})
+	if surplus || flags.Lookup("from").Value.String() == "" {
+		return errors.New("--from takes a machine's folder, and no kind or settings: change them in its korvet.yml")
+	}
+	return nil
+}
+
+// foreignFlags have no meaning for a kind.
+var foreignFlags = map[setup.Kind][]string{
+	setup.Laptop:  {"host", "machines", "profile", "cert-file", "key-file", "ca-file"},
+	setup.Server:  {"machines"},
+	setup.Cluster: {"host"},
+}
+
+// options combines the flags with the answers to the questions that they leave open.
+func (f *initFlags) options(e *env, q *questions) (o setup.Options, err error) {
+	for _, name := range foreignFlags[f.kind] {
+		if f.given(name) {
+			return o, usageError{fmt.Errorf("--%s is not for 'korvet init %s'", name, f.kind)}
+		}
+	}
+
+	o.Kind = f.kind
+	for _, ask := range []func(*questions, *setup.Options) error{f.askHosts, f.askCertificates, f.askStore} {
+		if err := ask(q, &o); err != nil {
+			return o, err
+		}
+	}
+	o.Settings, err = f.settings(e)
+	if err != nil {
+		return o, usageError{err}
+	}
+	if o.Kind == setup.Cluster && !o.HasStore() && !f.declinesStore() {
+		return o, usageError{errors.New("name the bucket for tables with --store, or do without tables with --store none")}
+	}
+	return o, f.askRetention(q, &o)
+}
+
+func (f *initFlags) declinesStore() bool { return strings.EqualFold(units.Trim(f.store), noStore) }
+
+// settings returns those that the flags stand for, followed by the --korvet.* flags.
+func (f *initFlags) settings(e *env) (settings []setup.Setting, _ error) {
+	add := func(name, value string) {
+		if value = units.Trim(value); value != "" {
+			settings = append(settings, setup.Setting{Name: name, Value: value})
+		}
+	}
+	add(setup.DataDirSetting, f.dataDir)
+	if !f.declinesStore() {
+		add(setup.StoreSetting, f.store)
+	}
+	add(setup.EndpointSetting, f.endpoint)
+	if f.endpoint != "" {
+		add(setup.PathStyleSetting, "true")
+	}
+	add(setup.RegionSetting, f.region)
+	add(setup.KeyIDSetting, f.keyID)
+	add(setup.SecretKeySetting+"-file", f.secretFile)
+
+	for _, flag := range e.settings {
+		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
+		name = renamed.Current(name)
+		ownedByInit := strings.HasPrefix(name, "korvet.topics") || name == "korvet.relative-to-file"
+		differsByMachine := slices.Contains([]string{"korvet.broker.id", "korvet.broker.advertised-host"}, name)
+		if ownedByInit || (differsByMachine && f.kind == setup.Cluster) {
+			return nil, fmt.Errorf("korvet init chooses %s itself: change it in the file afterwards", name)
+		}
+		settings = append(settings, setup.Setting{Name: name, Value: value})
+	}
+	return settings, nil
+}
+
+func (f *initFlags) askKind(q *questions) error {
+	if f.kind != "" {
+		return nil
+	}
+	if !q.enabled {
+		return usageError{errors.New("name one of laptop, server and cluster")}
+	}
+
+	q.explain("laptop: only for this machine. server: one machine, with TLS and logins. cluster: three such machines.")
+	return q.ask("What do you want to set up?", string(setup.Laptop), func(answer string) (err error) {
+		f.kind, err = setup.ParseKind(answer)
+		return err
+	})
+}
+
+func (f *initFlags) askHosts(q *questions, o *setup.Options) error {
+	switch f.kind {
+	case setup.Server:
+		own, _ := os.Hostname() // Without one, the user must give a name.
+		return q.settle("--host", strings.Join(f.hosts, ","), "By which name do clients reach this machine?", own,
+			func(answer string) (err error) {
+				o.Hosts, err = setup.ParseHosts(answer)
+				return err
+			})
+	case setup.Cluster:
+		return q.settle("--machines", strings.Join(f.machines, ","), "What are the names of the three machines?", "",
+			func(answer string) (err error) {
+				o.Hosts, err = setup.ParseMachines(answer)
+				return err
+			})
+	}
+	return nil
+}
+
+func (f *initFlags) askCertificates(q *questions, o *setup.Options) error {
+	o.Certificates = f.certificates
+	if !f.kind.Secured() || f.given("cert-file") || f.given("key-file") || f.given("ca-file") {
+		return nil
+	}
+
+	certificate, err := q.askFile("File of your own TLS certificate (Enter creates one):")
+	if certificate == "" {
+		return err
+	}
+	key, err := q.askFile("File of its key (Enter if it is in the same file):")
+	if err != nil {
+		return err
+	}
+	o.Certificates = setup.OwnCertificates{Certificates: []string{certificate}, Keys: []string{cmp.Or(key, certificate)}}
+	o.Certificates.Authority, err = q.askFile("File of its authority (Enter if the system trusts it):")
+	return err
+}
+
+// askStore asks only for a cluster, which has no tables without one.
+func (f *initFlags) askStore(q *questions, _ *setup.Options) (err error) {
+	if f.kind != setup.Cluster || f.store != "" || !q.enabled {
+		return nil
+	}
+
+	q.explain("Tables need a bucket, such as s3://bucket/korvet. Without one, all records must fit in one machine's memory.")
+	f.store, err = q.askText("URL of the bucket:", noStore)
+	if err != nil || !strings.HasPrefix(f.store, "s3") {
+		return err
+	}
+	for _, question := range []struct {
+		answer *string
+		text   string
+	}{
+		{&f.endpoint, "URL of the S3 server (Enter for Amazon's):"},
+		{&f.region, "Region of the bucket (Enter for the default):"},
+		{&f.keyID, "Access key id (Enter if each machine has AWS credentials):"},
+	} {
+		if *question.answer == "" && err == nil {
+			*question.answer, err = q.askText(question.text, "")
+		}
+	}
+	if err == nil && f.keyID != "" && f.secretFile == "" {
+		f.secretFile, err = q.askFile("File with the secret access key:")
+	}
+	return err
+}
+
+func (f *initFlags) askRetention(q *questions, o *setup.Options) (err error) {
+	o.Records = setup.DefaultRetention
+	if f.records != "" {
+		o.Records, err = setup.ParseRetention(f.records)
+	}
+	switch {
+	case err != nil:
+		return usageError{fmt.Errorf("--keep-records: %w", err)}
+	case !o.HasTables() && f.rows != "":
+		return usageError{errors.New("--keep-rows needs tables, and so a store")}
+	case f.rows == "" && (!o.HasTables() || o.Records == setup.Forever):
+		return nil
+	case f.rows == "":
+		q.explain(fmt.Sprintf("Topics keep records %s. Their tables can keep them longer, such as 365d or forever.", o.Records))
+	}
+
+	return q.settle("--keep-rows", f.rows, "How long should tables keep rows?", o.Records.Setting(),
+		func(answer string) (err error) {
+			o.Rows, err = setup.ParseRetention(answer)
+			return cmp.Or(err, setup.CheckRows(o.Rows, o.Records))
+		})
+}

@@ -1,0 +1,152 @@
+package setup
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/config/secretfile"
+	"github.com/korvet-io/korvet/internal/security/authority"
+	"github.com/korvet-io/korvet/internal/security/tlsconfig"
+)
+
+// OwnCertificates names the user's PEM files. There is one certificate for all machines, or one for each.
+type OwnCertificates struct {
+	Certificates, Keys []string
+	Authority          string // empty if the system trusts it
+}
+
+// loopbackNames let a command on a broker's own machine connect without knowing its name.
+var loopbackNames = []string{"localhost", "127.0.0.1", "::1"}
+
+// certifier returns a machine's TLS files, and notes in m where its settings find them.
+type certifier func(m *machine, names []string) ([]File, error)
+
+// chooseCertificates adds the administrator's TLS files to the plan.
+func (p *Plan) chooseCertificates(o *Options) (certifier, error) {
+	// The administrator of a server need not be the user who owns the folder admin.
+	p.TrustFile = trustFile
+	if o.Kind == Cluster {
+		p.TrustFile = authorityFile
+	}
+
+	own := o.Certificates
+	if len(own.Certificates) == 0 && len(own.Keys) == 0 && own.Authority == "" {
+		return p.newAuthority(o.Now)
+	}
+	return p.useCertificates(o)
+}
+
+func (p *Plan) newAuthority(now time.Time) (certifier, error) {
+	signer, files, err := authority.New(now)
+	if err != nil {
+		return nil, err
+	}
+	p.Expires = now.Add(authority.Lifetime)
+	p.Files = append(p.Files, File{authorityFile, files.Certificate, Everyone}, File{authorityKeyFile, files.Key, Administrator})
+
+	return func(m *machine, names []string) ([]File, error) {
+		pair, err := signer.Issue(slices.Concat(names, loopbackNames), now)
+		return append(m.keep(pair), File{trustFile, files.Certificate, Everyone}), err
+	}, nil
+}
+
+// keep puts a certificate and its key into a machine's folder.
+func (m *machine) keep(pair authority.Pair) []File {
+	m.certFile = certificateFile
+	m.keyFile = keyFile
+	return []File{{certificateFile, pair.Certificate, Everyone}, {keyFile, pair.Key, Broker}}
+}
+
+func (p *Plan) useCertificates(o *Options) (certifier, error) {
+	own := o.Certificates
+	count := len(own.Certificates)
+	if count != len(own.Keys) || (count != 1 && count != len(o.machineNames())) {
+		return nil, errors.New("give one certificate with its key, or for a cluster one of each for every machine")
+	}
+	roots, trust, err := p.useAuthority(o)
+	if err != nil {
+		return nil, err
+	}
+
+	return func(m *machine, names []string) ([]File, error) {
+		certPath := own.Certificates[m.id%count]
+		keyPath := own.Keys[m.id%count]
+		pair, err := readCertificate(certPath, keyPath, names, x509.VerifyOptions{Roots: roots, CurrentTime: o.Now})
+		if err != nil {
+			return nil, fmt.Errorf("certificate %s: %w", certPath, err)
+		}
+		if o.Kind == Cluster {
+			return append(m.keep(pair), trust...), nil
+		}
+
+		// The files stay where the user's tools renew them.
+		var certErr, keyErr error
+		m.certFile, certErr = absolutePath(certPath)
+		m.keyFile, keyErr = absolutePath(keyPath)
+		return trust, errors.Join(certErr, keyErr)
+	}, nil
+}
+
+// useAuthority returns the user's authority, and its file for each machine. Both are nil for the system's authorities.
+func (p *Plan) useAuthority(o *Options) (*x509.CertPool, []File, error) {
+	path := o.Certificates.Authority
+	if path == "" {
+		p.TrustFile = ""
+		return nil, nil, nil
+	}
+
+	data, err := secretfile.Read(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	data = authority.OnlyCertificates(data)
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(data) {
+		return nil, nil, fmt.Errorf("%s has no certificate in PEM", path)
+	}
+
+	p.Files = append(p.Files, File{authorityFile, data, Everyone})
+	return roots, []File{{trustFile, data, Everyone}}, nil
+}
+
+// readCertificate fails unless a client would accept the certificate for each of the names.
+func readCertificate(certPath, keyPath string, names []string, check x509.VerifyOptions) (authority.Pair, error) {
+	chain, certErr := secretfile.Read(certPath)
+	key, keyErr := secretfile.Read(keyPath)
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return authority.Pair{}, err
+	}
+	pair, err := tlsconfig.KeyPair(chain, key, "")
+	if err != nil {
+		return authority.Pair{}, err
+	}
+
+	// The certificate's file may have the key too, and its copy is public.
+	return authority.Pair{Certificate: authority.OnlyCertificates(chain), Key: key}, verify(pair, names, check)
+}
+
+func verify(pair tls.Certificate, names []string, check x509.VerifyOptions) error {
+	check.Intermediates = x509.NewCertPool()
+	for _, der := range pair.Certificate[1:] {
+		intermediate, err := x509.ParseCertificate(der)
+		if err != nil {
+			return err
+		}
+		check.Intermediates.AddCert(intermediate)
+	}
+
+	for _, check.DNSName = range names {
+		_, err := pair.Leaf.Verify(check)
+		if errors.As(err, new(x509.UnknownAuthorityError)) {
+			return fmt.Errorf("%w: give that authority's certificate with --ca-file", err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

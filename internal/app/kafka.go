@@ -41,6 +41,7 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 	transactions := k.openTransactions()
 	shares := k.openShareGroups()
 	tables := &inspect.Live{Tier: p.tier}
+	reports := newReports(p)
 	k.handler = api.New(api.Deps{
 		Logs:   clientLogs{reportedLogs{p.logs, p.activity}, p.recordsClient(), p.cfg.Namespace},
 		Tier:   tiering{p.memory, p.metrics.L0, p.provisioner},
@@ -50,8 +51,8 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 		ACLs: p.acls, Quotas: p.quotas, Txns: transactions, Shares: shares,
 		Users: p.users, Now: time.Now, Random: rand.Reader, Log: p.log.With(componentKey, "api"),
 		Metrics: p.metrics.API, Validator: validation.New(p.schemas, p.metrics.Validation), Replicas: p.knownReplicas,
-		History: tables.History, Reports: newReports(p), Members: p.members.inSync, Primaries: p.localStore,
-		SyncRecords: p.syncRecords(),
+		History: tables.History, Reports: reports, Members: p.members.inSync, Primaries: p.localStore,
+		SyncRecords: p.syncRecords(), Commands: newCommands(reports),
 	}, apiSettings(&p.cfg, p.opt.Kafka))
 	k.server = server.New(server.Options{
 		Handler: k.handler, Responses: k.handler.FetchMemory(), Settings: server.NewSettings(&p.cfg),

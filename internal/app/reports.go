@@ -29,6 +29,8 @@ const (
 	maxTableReports = 2
 )
 
+var errNoTables = errors.New("the broker has no tables, because " + backend.RemotePathSetting + " is not set")
+
 // reports implements api.Reports with the code that the commands run on Redis and the store.
 type reports struct {
 	parts      *parts
@@ -102,7 +104,7 @@ func (r reports) Columns(ctx context.Context, name string) (reportwire.Columns, 
 func (r reports) inspect(ctx context.Context, access acl.Access, read func(*inspect.Source) (any, error)) (any, error) {
 	p := r.parts
 	if p.tier == nil {
-		return nil, errors.New("the broker has no tables, because " + backend.RemotePathSetting + " is not set")
+		return nil, errNoTables
 	}
 	if err := r.tableSlots.Acquire(ctx, 1); err != nil {
 		return nil, fmt.Errorf("wait for other reports: %w", err)

@@ -35,8 +35,7 @@ func newCluster(e *env) *cobra.Command {
 		Use:   "info",
 		Short: "Show brokers, Redis shards and replicas, partition leaders and storage workers",
 		Long: `Show brokers, Redis shards and replicas, the failures that they survive, lost records, partition leaders and storage
-workers. It reads Redis with a broker's settings, changes nothing, and needs no running broker. Of a replicated cluster
-it also shows the members and the latest election, or why there is no primary.
+workers. Of a replicated cluster it also shows the members and the latest election, or why there is no primary.
 Exit code 1: something could not be read; the rest is still shown.` + reportHelp + settingsHelp,
 		Example: `  korvet cluster info -b broker:9092
   korvet cluster info --config korvet.yml
@@ -62,10 +61,10 @@ Exit code 1: something could not be read; the rest is still shown.` + reportHelp
 }
 
 func (f *clusterFlags) run(ctx context.Context, e *env) error {
-	info, err := report[*clusterinfo.Info]{
-		name: reportwire.Cluster, timeout: f.timeout, settings: &f.redisFlags, broker: &f.broker,
+	info, err := eitherWay[*clusterinfo.Info]{
+		ask: askFor[*clusterinfo.Info](reportwire.Cluster), timeout: f.timeout, settings: &f.redisFlags, broker: &f.broker,
 		direct: func(c *config.Config) (*clusterinfo.Info, error) { return direct.ClusterInfo(ctx, c, f.timeout) },
-	}.read(ctx, e)
+	}.run(ctx, e)
 
 	switch {
 	case err != nil:

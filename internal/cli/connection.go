@@ -170,6 +170,9 @@ func (f *connectionFlags) hasSecurity() bool {
 	return f.commandConfig != "" || f.namesProfile() || f.tls || f.values != [len(securityFlags)]string{}
 }
 
+// inFlags reports whether the command line itself names a broker, or says how to connect to one.
+func (f *connectionFlags) inFlags() bool { return f.onCommandLine || f.hasSecurity() }
+
 // connect returns a client that has logged in.
 func (f *connectionFlags) connect(ctx context.Context, clientID string, more ...kgo.Opt) (*kgo.Client, error) {
 	if f.invalid != nil {

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
-	"strconv"
 	"strings"
 	"time"
 
@@ -34,10 +32,13 @@ func newDoctor(e *env) *cobra.Command {
 		Use:   "doctor",
 		Short: "Check Redis, the store, the catalog, clocks and advertised addresses",
 		Long: `Check Redis, the object store, the catalog, clocks and the brokers' advertised addresses, and say how to fix each finding.
-Run it as the broker's user and with its settings; no broker has to be running. With -b or a TLS or SASL flag, it also
-connects to every broker as that client would. It writes only temporary probes. The exit code is 1 if it finds an error.` + settingsHelp,
+It writes only temporary probes. The exit code is 1 if it finds an error.
+
+The broker that -b, a variable or a profile names runs the checks, and the command connects to every broker as that
+client would. With a broker's settings instead, such as --config, the command runs the checks itself, and no broker has
+to be running. Run it as the broker's user then.` + settingsHelp,
 		Example: `  korvet doctor
-  sudo -u korvet korvet doctor
+  sudo -u korvet korvet doctor --config /etc/korvet/korvet.yml
   korvet doctor -b broker:9092 --command-config client.properties`,
 		Args:        noArgs,
 		Annotations: settingsAnnotation,
@@ -45,7 +46,7 @@ connects to every broker as that client would. It writes only temporary probes. 
 			if f.timeout <= 0 {
 				return errNoTimeout
 			}
-			return f.run(cmd.Context(), e, f.named)
+			return f.run(cmd.Context(), e)
 		},
 	}
 	flags := cmd.Flags()
@@ -56,18 +57,11 @@ connects to every broker as that client would. It writes only temporary probes. 
 	return cmd
 }
 
-func (f *doctorFlags) run(ctx context.Context, e *env, hasAddress bool) error {
+func (f *doctorFlags) run(ctx context.Context, e *env) error {
 	defer e.startProgress("running checks").stop()
-	c, findings := f.loadSettings(e, hasAddress)
-	if c != nil {
-		findings = append(findings, f.checkSameCluster(e, c)...)
-		findings = append(findings, doctor.Diagnose(ctx, c, f.timeout, hasAddress)...)
-		if !hasAddress {
-			f.bootstrap = net.JoinHostPort(c.Broker.AdvertisedHost,
-				strconv.Itoa(cmp.Or(c.Broker.AdvertisedPort, c.Broker.Port)))
-		}
-	}
-	if hasAddress || f.hasSecurity() {
+
+	findings := f.checkInstallation(ctx, e)
+	if f.named || f.hasSecurity() {
 		findings = append(findings, f.checkClient(ctx)...)
 	}
 	if ctx.Err() != nil {
@@ -75,6 +69,9 @@ func (f *doctorFlags) run(ctx context.Context, e *env, hasAddress bool) error {
 	}
 	return f.print(e.out, findings)
 }
+
+// options returns what the flags say about the checks, whichever process runs them.
+func (f *doctorFlags) options() doctor.Options { return doctor.Options{Timeout: f.timeout} }
 
 // loadSettings returns a nil Config if the settings are unusable. A client does not need to read those of the service.
 func (f *doctorFlags) loadSettings(e *env, asClient bool) (_ *config.Config, findings []doctor.Finding) {

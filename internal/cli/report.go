@@ -16,68 +16,130 @@ import (
 
 const reportHelp = `
 
-With -b, --profile or a TLS or SASL flag, the command asks a broker, and needs no settings.`
+It asks the broker that -b, a variable or a profile names. With a broker's settings instead, such as --config, it uses
+Redis and the store directly, and no broker has to be running.`
 
-// report is something that a command can read with a broker's settings, or ask a broker for.
-type report[T any] struct {
-	name      string // in package reportwire
-	needsTier bool
-	timeout   time.Duration // 0 means none
+// eitherWay is the work of a command that can ask a broker, or use a broker's settings.
+type eitherWay[T any] struct {
 	settings  *redisFlags
 	broker    *connectionFlags
-	direct    func(*config.Config) (T, error)
+	timeout   time.Duration // of ask, including the connection; 0 means none
+	needsTier bool
+	changes   bool // settings of another cluster than the named one are an error, not a warning
+
+	// ask must change nothing before the broker has accepted a first request, because direct may follow a refusal.
+	ask    func(context.Context, *kgo.Client) (T, error)
+	direct func(*config.Config) (T, error)
 }
 
-// read asks the broker that the command line names, and otherwise reads with the settings. If there are none and this
-// machine has no installation either, it asks the broker that other commands would use.
-func (r report[T]) read(ctx context.Context, e *env) (result T, _ error) {
-	namesSettings := *r.settings != redisFlags{} || len(e.settings) > 0
-	if r.namesBroker() && namesSettings {
+// run chooses the way: the settings that the user gives, else the broker that the user has named, else the installation
+// on this machine, else the default broker.
+func (w eitherWay[T]) run(ctx context.Context, e *env) (result T, _ error) {
+	namesSettings := *w.settings != redisFlags{} || len(e.settings) > 0
+	if w.broker.inFlags() && namesSettings {
 		return result, usageError{errors.New("name either the settings (--config, --redis-uri, --korvet.*) " +
 			"or a broker (--bootstrap-server, --profile, TLS and SASL flags), not both")}
 	}
-	if r.namesBroker() {
-		return r.ask(ctx)
+	if w.broker.inFlags() {
+		return w.askBroker(ctx)
+	}
+	if w.broker.named && !w.settings.given(e) {
+		return w.askOrFallBack(ctx, e)
 	}
 
-	c, err := r.settings.loadOrDemo(e)
+	c, err := w.load(e)
 	if err != nil {
 		return result, err
 	}
-	if r.lacksSettings(e, c) {
-		result, err = r.ask(ctx)
-		noBroker := !r.broker.named && errors.As(err, new(unreachableError))
-		if !noBroker {
+	if w.lacksSettings(e, c) {
+		result, err = w.askBroker(ctx)
+		if !errors.As(err, new(unreachableError)) {
 			return result, err
 		}
 	}
 
-	r.settings.warnOfOtherCluster(e, c)
-	return r.direct(c)
+	if err := w.settings.checkRedis(e, c, nil); err != nil && w.changes {
+		return result, err
+	} else if err != nil {
+		e.warn(err.Error())
+	}
+	return w.direct(c)
 }
 
-func (r report[T]) namesBroker() bool { return r.broker.onCommandLine || r.broker.hasSecurity() }
+// askOrFallBack uses this machine's installation if the broker of a variable or the current profile cannot do the work,
+// unless that installation is another cluster.
+func (w eitherWay[T]) askOrFallBack(ctx context.Context, e *env) (T, error) {
+	result, refusal := w.askBroker(ctx)
+	if !errors.As(refusal, new(unservedError)) || ctx.Err() != nil {
+		return result, refusal
+	}
 
-func (r report[T]) lacksSettings(e *env, c *config.Config) bool {
-	if !r.settings.usesDefaults(e) {
+	c, err := w.settings.loadUnchecked(e)
+	if err != nil || w.lacksSettings(e, c) {
+		return result, refusal
+	}
+	if err := w.settings.checkRedis(e, c, w.broker); err != nil {
+		return result, errors.Join(refusal, err)
+	}
+
+	e.warn("using this machine's settings instead of the broker: " + refusal.Error())
+	return w.direct(c)
+}
+
+func (w eitherWay[T]) load(e *env) (*config.Config, error) {
+	if w.changes {
+		return w.settings.loadUnchecked(e)
+	}
+	return w.settings.loadOrDemo(e)
+}
+
+func (w eitherWay[T]) lacksSettings(e *env, c *config.Config) bool {
+	if !w.settings.usesDefaults(e) {
 		return false
 	}
-	lacksTier := r.needsTier && c.Storage.Remote.Path == ""
+	lacksTier := w.needsTier && c.Storage.Remote.Path == ""
 	return lacksTier || datadir.FindsNothing(c)
 }
 
-func (r report[T]) ask(ctx context.Context) (result T, _ error) {
-	ctx, cancel := withOptionalTimeout(ctx, r.timeout)
+func (w eitherWay[T]) askBroker(ctx context.Context) (result T, _ error) {
+	ctx, cancel := withOptionalTimeout(ctx, w.timeout)
 	defer cancel()
 
-	client, err := r.broker.connect(ctx, "korvet", kgo.RequestTimeoutOverhead(reportwire.Timeout+time.Second))
+	client, err := w.broker.connect(ctx, "korvet", patientClient())
 	if err != nil {
-		return result, err
+		return result, unservedError{err}
 	}
 	defer client.Close()
 
-	if err := kafkaadmin.ReadReport(ctx, client, r.name, &result); err != nil {
-		return result, fmt.Errorf("%s: %w", r.broker.bootstrap, err)
+	result, err = w.ask(ctx, client)
+	if err == nil {
+		return result, nil
 	}
-	return result, nil
+
+	err = fmt.Errorf("%s: %w", w.broker.bootstrap, err)
+	if refuses(err) {
+		return result, unservedError{err}
+	}
+	return result, err
+}
+
+// unservedError means that a broker has not begun a command's work.
+type unservedError struct{ error }
+
+func (e unservedError) Unwrap() error { return e.error }
+
+// refuses reports whether a broker does not know a request, or the user lacks its ACL.
+func refuses(err error) bool {
+	return errors.Is(err, kafkaadmin.ErrNoReport) || kafkaadmin.IsDenied(err)
+}
+
+// patientClient lets a client wait for as long as a broker works on a request of package reportwire.
+func patientClient() kgo.Opt { return kgo.RequestTimeoutOverhead(reportwire.Timeout + time.Second) }
+
+// askFor returns the ask of a report.
+func askFor[T any](name string) func(context.Context, *kgo.Client) (T, error) {
+	return func(ctx context.Context, client *kgo.Client) (result T, _ error) {
+		err := kafkaadmin.ReadReport(ctx, client, name, &result)
+		return result, err
+	}
 }

@@ -69,19 +69,18 @@ func (f *redisFlags) loadToInspect(e *env) (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.warnOfOtherCluster(e, c)
-	return c, nil
-}
-
-func (f *redisFlags) warnOfOtherCluster(e *env, c *config.Config) {
 	if err := f.checkRedis(e, c, nil); err != nil {
 		e.warn(err.Error())
 	}
+	return c, nil
 }
+
+// given reports whether a flag gives settings, or a variable names a Redis or a store.
+func (f *redisFlags) given(e *env) bool { return len(e.settings) > 0 || f.namesRedis(e) }
 
 // usesDefaults reports whether neither a flag, a variable nor a readable file says where the installation is.
 func (f *redisFlags) usesDefaults(e *env) bool {
-	if len(e.settings) > 0 || f.namesRedis(e) {
+	if f.given(e) {
 		return false
 	}
 	file := f.findFile(e)

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
@@ -17,7 +19,7 @@ import (
 // tablesFlags are the flags that the subcommands of korvet tables share.
 type tablesFlags struct {
 	redisFlags
-	broker        connectionFlags // of list, describe and misfits
+	broker        connectionFlags
 	noRedis, json bool
 	timeout       time.Duration
 	status        *progress
@@ -36,25 +38,22 @@ func newTables(e *env) *cobra.Command {
 	return cmd
 }
 
-const tablesHelp = `
-
-The command reads the object store and Redis directly, with a broker's settings. No broker has to be running.`
-
-// subcommand adds the common flags.
+// subcommand adds the common flags and help.
 func (f *tablesFlags) subcommand(cmd *cobra.Command, timeout time.Duration) *cobra.Command {
 	cmd.Annotations = settingsAnnotation
+	cmd.Long += reportHelp + settingsHelp
+
 	flags := cmd.Flags()
 	f.define(flags)
+	f.broker.define(flags)
 	flags.BoolVar(&f.noRedis, "no-redis", false, "read only the object store")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", timeout, "time limit of the command; 0 means none")
 	return cmd
 }
 
-// reportCommand completes a subcommand that can also ask a broker.
+// reportCommand is subcommand with the time limit of a broker's report.
 func (f *tablesFlags) reportCommand(cmd *cobra.Command) *cobra.Command {
-	cmd.Long += tablesHelp + reportHelp + settingsHelp
-	f.broker.define(cmd.Flags())
 	return f.subcommand(cmd, reportwire.Timeout)
 }
 
@@ -103,31 +102,36 @@ func newTablesDescribe(e *env) *cobra.Command {
 
 func newTablesVerify(e *env) *cobra.Command {
 	var f tablesFlags
-	return f.subcommand(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "verify TOPIC",
 		Short: "Check a topic's table for damaged or missing records",
 		Long: `Read every data file of a topic's table. Check it against the table's metadata, look for missing offsets, and compare
 the records that are still in Redis byte for byte. The exit code is 1 if it finds a problem.
-In a table of latest rows, it also warns of keys that have rows in several partitions.` + tablesHelp + settingsHelp,
-		Example: `  korvet tables verify orders --config korvet.yml --json`,
-		Args:    oneTopic,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := f.loadToInspect(e)
-			if err != nil {
-				return err
-			}
-			return f.with(cmd.Context(), e, c, func(ctx context.Context, s *inspect.Source) error {
-				return f.verify(ctx, e, s, args[0])
-			})
-		},
-	}, 0)
+In a table of latest rows, it also warns of keys that have rows in several partitions.`,
+		Example: `  korvet tables verify orders
+  korvet tables verify orders --config korvet.yml --json`,
+		Args: oneTopic,
+		RunE: func(cmd *cobra.Command, args []string) error { return f.verify(cmd.Context(), e, args[0]) },
+	}
+	return f.subcommand(cmd, 0)
 }
 
 // readTables gets the report of this name from a broker, or makes it with read.
 func readTables[T any](
 	ctx context.Context, e *env, f *tablesFlags, name string, read func(context.Context, *inspect.Source) (T, error),
+) (T, error) {
+	return inspectTables(ctx, e, f, askFor[T](name), read)
+}
+
+// inspectTables calls either ask or read.
+func inspectTables[T any](
+	ctx context.Context, e *env, f *tablesFlags,
+	ask func(context.Context, *kgo.Client) (T, error), read func(context.Context, *inspect.Source) (T, error),
 ) (result T, _ error) {
-	r := report[T]{name: name, needsTier: true, timeout: f.timeout, settings: &f.redisFlags, broker: &f.broker}
+	f.status = e.startProgress("reading tables")
+	defer f.status.stop()
+
+	r := eitherWay[T]{ask: ask, needsTier: true, timeout: f.timeout, settings: &f.redisFlags, broker: &f.broker}
 	r.direct = func(c *config.Config) (T, error) {
 		err := f.with(ctx, e, c, func(ctx context.Context, s *inspect.Source) (err error) {
 			result, err = read(ctx, s)
@@ -136,10 +140,10 @@ func readTables[T any](
 		return result, err
 	}
 	if !f.noRedis {
-		return r.read(ctx, e)
+		return r.run(ctx, e)
 	}
 
-	if r.namesBroker() {
+	if f.broker.inFlags() {
 		return result, usageError{errors.New("--no-redis reads the store itself, so give its settings instead of a broker")}
 	}
 	c, err := f.loadToInspect(e)
@@ -159,8 +163,6 @@ func (f *tablesFlags) with(
 		e.warn(err.Error())
 	}
 
-	f.status = e.startProgress("reading tables")
-	defer f.status.stop()
 	source, closeAll, err := direct.Inspector(ctx, c, version(), !f.noRedis)
 	if err != nil {
 		return err
@@ -169,25 +171,21 @@ func (f *tablesFlags) with(
 	return do(ctx, source)
 }
 
-func (f *tablesFlags) verify(ctx context.Context, e *env, s *inspect.Source, name string) error {
-	list, err := s.Find(ctx, name)
+func (f *tablesFlags) verify(ctx context.Context, e *env, name string) error {
+	reports, err := inspectTables(ctx, e, f,
+		func(ctx context.Context, client *kgo.Client) (reports []*inspect.Report, _ error) {
+			err := kafkaadmin.FollowJob(ctx, client, reportwire.VerifyPrefix+name, &reports, f.showProgress)
+			return reports, err
+		},
+		func(ctx context.Context, s *inspect.Source) ([]*inspect.Report, error) {
+			return s.VerifyNamed(ctx, name, f.showProgress)
+		})
 	if err != nil {
 		return err
 	}
-	reports := []*inspect.Report{}
+
 	problems := 0
-	for _, t := range list {
-		if t.State == inspect.StateNone {
-			return fmt.Errorf("topic %s has no table yet: check that a storage worker is running, and try again later",
-				t.Topic)
-		}
-		report, err := s.Verify(ctx, t, func(files, of int, bytes int64) {
-			f.status.set(fmt.Sprintf("%s: %d of %s, %s", t.Name, files, count(of, "file"), sizeText(bytes)))
-		})
-		if err != nil {
-			return fmt.Errorf("verify table %s: %w", t.Name, err)
-		}
-		reports = append(reports, report)
+	for _, report := range reports {
 		problems += len(report.Problems)
 	}
 	if err := (tablesPrinter{out: e.out, json: f.json}).verified(reports); err != nil {
@@ -199,4 +197,15 @@ func (f *tablesFlags) verify(ctx context.Context, e *env, s *inspect.Source, nam
 			count(problems, "problem"))
 	}
 	return nil
+}
+
+func (f *tablesFlags) showProgress(p inspect.Progress) {
+	switch {
+	case p.Queued:
+		f.status.set("waiting for the broker to finish another verification")
+	case p.Files == 0:
+		f.status.set("reading tables")
+	default:
+		f.status.set(fmt.Sprintf("%s: %d of %s, %s", p.Table, p.Files, count(p.Total, "file"), sizeText(p.Bytes)))
+	}
 }

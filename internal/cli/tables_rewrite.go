@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -24,6 +26,7 @@ const stalledRewriteAdvice = "a rewrite needs a storage worker of version 0.7.0 
 
 type rewriteFlags struct {
 	redisFlags
+	broker               connectionFlags
 	cancel, noWait, json bool
 	timeout              time.Duration
 }
@@ -44,9 +47,8 @@ func newTablesRewrite(e *env) *cobra.Command {
 That speeds up queries on files of korvet 0.6.0 and earlier, and on compacted topics. The rows stay the same.
 The store needs room for a second copy of the table until its snapshots expire, by default for six days.
 
-A storage worker does the work, and continues if the command is interrupted. Repeat the command to wait for it.
-The command needs write access to the object store and Redis, with a broker's settings.` + settingsHelp,
-		Example: `  korvet tables rewrite orders --config korvet.yml
+A storage worker does the work, and continues if the command is interrupted. Repeat the command to wait for it.` + reportHelp + settingsHelp,
+		Example: `  korvet tables rewrite orders
   korvet tables rewrite orders --config korvet.yml --cancel`,
 		Args:        oneTopic,
 		Annotations: settingsAnnotation,
@@ -55,6 +57,7 @@ The command needs write access to the object store and Redis, with a broker's se
 
 	flags := cmd.Flags()
 	f.define(flags)
+	f.broker.define(flags)
 	flags.BoolVar(&f.noWait, "no-wait", false, "only request the rewrite; 'korvet tables describe' shows what is left")
 	flags.BoolVar(&f.cancel, "cancel", false, "end a running rewrite")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
@@ -63,28 +66,22 @@ The command needs write access to the object store and Redis, with a broker's se
 }
 
 func (f *rewriteFlags) run(ctx context.Context, e *env, name string) error {
-	c, err := f.load(e)
+	report, err := eitherWay[rewriteReport]{
+		settings: &f.redisFlags, broker: &f.broker, timeout: f.timeout, needsTier: true, changes: true,
+		ask: func(ctx context.Context, client *kgo.Client) (rewriteReport, error) {
+			// This finds the topic of a table's name, and fails if the broker is too old.
+			status, err := brokerRewriter{client, name}.Status(ctx)
+			if err != nil {
+				return rewriteReport{}, err
+			}
+			return f.apply(ctx, e, brokerRewriter{client, status.Topic})
+		},
+		direct: func(c *config.Config) (rewriteReport, error) { return f.applyDirectly(ctx, e, c, name) },
+	}.run(ctx, e)
 	if err != nil {
 		return err
 	}
 
-	ctx, cancel := withOptionalTimeout(ctx, f.timeout)
-	defer cancel()
-	storage, err := direct.OpenStorage(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer storage.Close()
-
-	table, err := storage.OpenTable(ctx, name, version())
-	if err != nil {
-		return err
-	}
-
-	report, err := f.apply(ctx, e, table)
-	if err != nil {
-		return err
-	}
 	if f.json {
 		return printJSON(e.out, report)
 	}
@@ -92,44 +89,76 @@ func (f *rewriteFlags) run(ctx context.Context, e *env, name string) error {
 	return nil
 }
 
-func (f *rewriteFlags) apply(ctx context.Context, e *env, table *direct.Table) (r rewriteReport, err error) {
-	rewriter := merge.Rewriter{Table: table.Table}
-	r = rewriteReport{Topic: table.Topic.Name, State: "requested"}
-	change := rewriter.Request
+// rewriter is a merge.Rewriter, in this process or in a broker.
+type rewriter interface {
+	Change(ctx context.Context, cancel bool) (merge.RewriteStatus, error)
+	Status(ctx context.Context) (merge.RewriteStatus, error)
+}
+
+type brokerRewriter struct {
+	client *kgo.Client
+	name   string
+}
+
+func (r brokerRewriter) Change(ctx context.Context, cancel bool) (status merge.RewriteStatus, _ error) {
+	err := kafkaadmin.ChangeRewrite(ctx, r.client, r.name, cancel, &status)
+	return status, err
+}
+
+func (r brokerRewriter) Status(ctx context.Context) (merge.RewriteStatus, error) {
+	return askFor[merge.RewriteStatus](reportwire.RewritePrefix+r.name)(ctx, r.client)
+}
+
+func (f *rewriteFlags) applyDirectly(ctx context.Context, e *env, c *config.Config, name string) (rewriteReport, error) {
+	ctx, cancel := withOptionalTimeout(ctx, f.timeout)
+	defer cancel()
+	storage, err := direct.OpenStorage(ctx, c)
+	if err != nil {
+		return rewriteReport{}, err
+	}
+	defer storage.Close()
+
+	table, err := storage.OpenTable(ctx, name, version())
+	if err != nil {
+		return rewriteReport{}, err
+	}
+	return f.apply(ctx, e, merge.Rewriter{Table: table.Table, Topic: table.Topic.Name})
+}
+
+func (f *rewriteFlags) apply(ctx context.Context, e *env, table rewriter) (rewriteReport, error) {
+	status, err := table.Change(ctx, f.cancel)
+	r := rewriteReport{Topic: status.Topic, State: "requested", Unrewritten: status.Unrewritten}
 	if f.cancel {
 		r.State = "cancelled"
-		change = rewriter.Cancel
-	}
-
-	r.Unrewritten, err = change(ctx)
-	for errors.Is(err, chain.ErrConflict) && wait.Sleep(ctx, time.Second/10) { // A copy has committed first.
-		r.Unrewritten, err = change(ctx)
 	}
 	if err != nil || f.cancel || f.noWait {
 		return r, err
 	}
 
 	r.State = "done"
-	return r, awaitRewrite(ctx, e, table.Table, r.Unrewritten)
+	return r, awaitRewrite(ctx, e, table, r.Unrewritten)
 }
 
 // awaitRewrite reads the table every second, until no file is left.
-func awaitRewrite(ctx context.Context, e *env, table *tables.Table, left merge.Unrewritten) error {
+func awaitRewrite(ctx context.Context, e *env, table rewriter, left merge.Unrewritten) error {
 	status := e.startProgress("waiting for the storage worker's next tick")
 	defer status.stop()
 
 	progressed := time.Now()
 	for left.Files > 0 {
-		now, err := unrewritten(ctx, table)
+		now, err := table.Status(ctx)
 		if ctx.Err() != nil {
 			return fmt.Errorf("stopped waiting with %s left, which the storage worker still rewrites", filesText(left))
 		}
 		if err != nil {
 			return err
 		}
+		if !now.Requested {
+			return errors.New("the rewrite was cancelled")
+		}
 
-		if now != left {
-			left = now
+		if now.Unrewritten != left {
+			left = now.Unrewritten
 			progressed = time.Now()
 			status.set(filesText(left) + " left to rewrite")
 			continue
@@ -141,22 +170,6 @@ func awaitRewrite(ctx context.Context, e *env, table *tables.Table, left merge.U
 		wait.Sleep(ctx, time.Second)
 	}
 	return nil
-}
-
-func unrewritten(ctx context.Context, table *tables.Table) (left merge.Unrewritten, _ error) {
-	s, err := table.State(ctx)
-	if err != nil {
-		return left, err
-	}
-	if merge.RewriteUntil(s) == 0 {
-		return left, errors.New("the rewrite was cancelled")
-	}
-
-	files, err := table.Files(ctx, s)
-	if err != nil {
-		return left, err
-	}
-	return merge.UnrewrittenOf(files, s), nil
 }
 
 func (r *rewriteReport) outcome() string {

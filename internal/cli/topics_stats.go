@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/topicstats"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 )
 
 // statsFlags are the flags of korvet topics stats.
@@ -34,7 +36,8 @@ func newTopicsStats(e *env) *cobra.Command {
 		Short: "Compare storage codecs on a sample of a topic's records",
 		Long: `Sample a topic's records and report the value size, the CPU time and the Redis memory for each storage.compression.type,
 and for zstd with a dictionary. Half of the sample trains the dictionary, and the other half is measured. Memory is
-measured in a temporary Redis stream unless --no-redis is set.` + settingsHelp,
+measured in a temporary Redis stream unless --no-redis is set: by the broker, or in the Redis that --redis-uri or
+--config names.` + settingsHelp,
 		Example: `  korvet topics stats orders
   korvet topics stats orders --records 5000 --partition 0,1 --redis-uri redis://localhost:6379 --json`,
 		Args:        oneTopic,
@@ -68,8 +71,8 @@ func (f *statsFlags) run(ctx context.Context, e *env, s kafkaadmin.Selection) er
 	if err != nil {
 		return err
 	}
+	defer client.Close()
 	report, sample, err := topicstats.Sample(ctx, client, s, f.records)
-	client.Close()
 	if err != nil {
 		return err
 	}
@@ -78,7 +81,7 @@ func (f *statsFlags) run(ctx context.Context, e *env, s kafkaadmin.Selection) er
 		return err
 	}
 	if !f.noRedis {
-		if err = f.measureRedis(ctx, e, report); err != nil {
+		if err = f.measureRedis(ctx, e, client, report); err != nil {
 			report.RedisProblem = err.Error()
 			err = fmt.Errorf("cannot measure memory in Redis (set --redis-uri, or skip this with --no-redis): %w", err)
 		}
@@ -86,7 +89,27 @@ func (f *statsFlags) run(ctx context.Context, e *env, s kafkaadmin.Selection) er
 	return errors.Join(printStats(e.out, report, f.json), err)
 }
 
-func (f *statsFlags) measureRedis(ctx context.Context, e *env, report *topicstats.Report) error {
+// measureRedis asks the broker that has served the sample, unless the user gives settings or that broker cannot measure.
+func (f *statsFlags) measureRedis(ctx context.Context, e *env, broker *kgo.Client, report *topicstats.Report) error {
+	if f.given(e) {
+		return f.measureDirectly(ctx, e, report)
+	}
+
+	refusal := report.MeasureRedis(ctx, func(ctx context.Context, entries []topicstats.Entry) (topicstats.Memory, error) {
+		encoded, _ := json.Marshal(entries) // This type always encodes.
+		return askFor[topicstats.Memory](reportwire.MemoryName(report.Topic, encoded))(ctx, broker)
+	})
+	if !refuses(refusal) {
+		return refusal
+	}
+
+	if err := f.measureDirectly(ctx, e, report); err != nil {
+		return errors.Join(refusal, err)
+	}
+	return nil
+}
+
+func (f *statsFlags) measureDirectly(ctx context.Context, e *env, report *topicstats.Report) error {
 	c, err := f.loadUnchecked(e) // any Redis can measure a sample, also of a topic in Apache Kafka
 	if err != nil {
 		return err
@@ -96,6 +119,6 @@ func (f *statsFlags) measureRedis(ctx context.Context, e *env, report *topicstat
 		return err
 	}
 	defer client.Close()
-	report.Redis = address
-	return report.MeasureRedis(ctx, client, c.Namespace)
+
+	return report.MeasureRedis(ctx, topicstats.InRedis(client, address, c.Namespace))
 }

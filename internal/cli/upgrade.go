@@ -6,12 +6,17 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 )
 
 type upgradeFlags struct {
 	redisFlags
+	broker       connectionFlags
 	dryRun, json bool
 	timeout      time.Duration
 }
@@ -23,8 +28,9 @@ func newUpgrade(e *env) *cobra.Command {
 		Short: "Raise the storage format, which enables the features of this version",
 		Long: `Raise the storage format of an existing installation. Update all brokers and workers first; they may keep running.
 No records are rewritten. Older versions cannot start afterwards, and there is no way back: docs/guides/upgrading.md.
-The command may be repeated. Exit code 1: a broker or worker is too old.` + settingsHelp,
-		Example: `  korvet upgrade --config korvet.yml --dry-run
+The command may be repeated. Exit code 1: a broker or worker is too old.` + reportHelp + settingsHelp,
+		Example: `  korvet upgrade --dry-run
+  korvet upgrade -b broker:9092
   korvet upgrade --config korvet.yml`,
 		Args:        noArgs,
 		Annotations: settingsAnnotation,
@@ -32,6 +38,7 @@ The command may be repeated. Exit code 1: a broker or worker is too old.` + sett
 	}
 	flags := cmd.Flags()
 	f.define(flags)
+	f.broker.define(flags)
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only check that the upgrade is possible")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute, "time limit")
@@ -39,17 +46,17 @@ The command may be repeated. Exit code 1: a broker or worker is too old.` + sett
 }
 
 func (f *upgradeFlags) run(ctx context.Context, e *env) error {
-	c, err := f.load(e)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	if !f.dryRun {
-		e.announceRedis(c.Redis)
+	if f.timeout <= 0 {
+		return errNoTimeout
 	}
 	defer e.startProgress("waiting for brokers and workers").stop()
-	result, err := direct.Upgrade(ctx, c, f.dryRun)
+
+	result, err := eitherWay[direct.Upgraded]{
+		settings: &f.redisFlags, broker: &f.broker, timeout: f.timeout, changes: true,
+		ask:    func(ctx context.Context, client *kgo.Client) (direct.Upgraded, error) { return f.ask(ctx, e, client) },
+		direct: func(c *config.Config) (direct.Upgraded, error) { return f.direct(ctx, e, c) },
+	}.run(ctx, e)
+
 	switch {
 	case err != nil:
 	case f.json:
@@ -63,4 +70,26 @@ func (f *upgradeFlags) run(ctx context.Context, e *env) error {
 		_, err = fmt.Fprintf(e.out, "Upgraded the storage format from %d to %d.\n", result.From, result.To)
 	}
 	return err
+}
+
+// ask raises the format to the newest that the broker knows, whatever the version of this command is.
+func (f *upgradeFlags) ask(ctx context.Context, e *env, client *kgo.Client) (direct.Upgraded, error) {
+	result, err := askFor[direct.Upgraded](reportwire.Upgrade)(ctx, client)
+	if err != nil || f.dryRun {
+		return result, err
+	}
+
+	f.broker.announce(e)
+	result.DryRun = false
+	return result, kafkaadmin.Upgrade(ctx, client, result.To, f.timeout)
+}
+
+func (f *upgradeFlags) direct(ctx context.Context, e *env, c *config.Config) (direct.Upgraded, error) {
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+
+	if !f.dryRun {
+		e.announceRedis(c.Redis)
+	}
+	return direct.Upgrade(ctx, c, f.dryRun)
 }

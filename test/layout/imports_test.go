@@ -152,6 +152,7 @@ func TestNoPackageImportsTheWiring(t *testing.T) {
 }
 
 // internal/admin holds what the CLI and the console ask for. Whatever a broker runs by itself must live elsewhere.
+// The wiring may import only admin/served, which runs a command when a client asks for it.
 func TestOnlyCommandsAndTheConsoleImportAdmin(t *testing.T) {
 	clients := []string{"internal/admin/", "internal/cli/", "internal/migrate/", "internal/web/console/"}
 	walk(t, func(file, content string) {
@@ -160,7 +161,8 @@ func TestOnlyCommandsAndTheConsoleImportAdmin(t *testing.T) {
 			return
 		}
 		for _, imported := range importsOf(t, file, content) {
-			if strings.HasPrefix(imported, "internal/admin/") {
+			servesCommands := file == "internal/app/commands.go" && imported == "internal/admin/served"
+			if strings.HasPrefix(imported, "internal/admin/") && !servesCommands {
 				t.Errorf("%s must not import %s: move what a broker needs out of admin", file, imported)
 			}
 		}

@@ -18,11 +18,6 @@ import (
 func Inspector(
 	ctx context.Context, c *config.Config, version string, redis bool,
 ) (s *inspect.Source, closeAll func(), err error) {
-	settings, err := backend.TopicSchema(c)
-	if err != nil {
-		return nil, nil, err
-	}
-
 	open := OpenTables
 	if redis {
 		open = OpenStorage
@@ -31,17 +26,33 @@ func Inspector(
 	if err != nil {
 		return nil, nil, err
 	}
-	s = &inspect.Source{Settings: o.Settings, Store: o.Store, MaxValueBytes: c.MaxValueBytes()}
-	if redis {
-		s.Metadata = o.Metadata(version)
-		s.Messages = o.Messages
-		s.Repair = o.TableRepair(version)
-		s.StaleReason = o.staleReason
-		s.Columns = inspect.ColumnRules{
-			Settings: settings, Schemas: o.Schemas(), Limits: typedcolumns.Limits(c.Storage.Remote.JSON),
-		}
+
+	s, err = o.Inspector(version)
+	if err != nil {
+		o.Close()
+		return nil, nil, err
 	}
 	return s, o.Close, nil
+}
+
+// Inspector returns the sources for korvet tables that are open. They are valid until Close.
+func (s *Storage) Inspector(version string) (*inspect.Source, error) {
+	settings, err := backend.TopicSchema(s.cfg)
+	if err != nil {
+		return nil, err
+	}
+
+	source := &inspect.Source{Settings: s.Settings, Store: s.Store, MaxValueBytes: s.cfg.MaxValueBytes()}
+	if s.Redis != nil {
+		source.Metadata = s.Metadata(version)
+		source.Messages = s.Messages
+		source.Repair = s.TableRepair(version)
+		source.StaleReason = s.staleReason
+		source.Columns = inspect.ColumnRules{
+			Settings: settings, Schemas: s.Schemas(), Limits: typedcolumns.Limits(s.cfg.Storage.Remote.JSON),
+		}
+	}
+	return source, nil
 }
 
 // staleReason explains the table of a topic. It returns nil if that is not stale, or there is no such topic.

@@ -41,11 +41,16 @@ func (s *Storage) OpenTable(ctx context.Context, name, version string) (*Table, 
 
 	entry, topic := findTable(stored.Tables, topics, name)
 	if topic == nil {
-		return nil, fmt.Errorf("there is no topic with a table named %s: 'korvet tables list' shows the names, "+
-			"and a topic gets one with remote.storage.enable=true", name)
+		return nil, NoTableError(name)
 	}
 
 	return &Table{Table: s.openEntry(entry, restorer.Hint(s.cfg.Redis.Timeout)), Topic: topic, allTopics: topics}, nil
+}
+
+// NoTableError is the error for a name that no topic with a table has.
+func NoTableError(name string) error {
+	return fmt.Errorf("there is no topic with a table named %s: 'korvet tables list' shows the names, "+
+		"and a topic gets one with remote.storage.enable=true", name)
 }
 
 func (s *Storage) openEntry(entry metadata.Table, hint chain.Hint) *tables.Table {

@@ -50,29 +50,22 @@ func OpenStorage(ctx context.Context, c *config.Config) (*Storage, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.openRedis(); err != nil {
+	return s.WithRedis(c)
+}
+
+// WithRedis returns a Storage that shares the store of s, and has its own connections to the Redis of c.
+func (s *Storage) WithRedis(c *config.Config) (*Storage, error) {
+	both := &Storage{cfg: c, Settings: s.Settings, Store: s.Store}
+	if err := both.openRedis(); err != nil {
 		return nil, err
 	}
-	return s, nil
+	return both, nil
 }
 
 // OpenRedis opens only Redis.
 func OpenRedis(c *config.Config) (*Storage, error) {
 	s := &Storage{cfg: c}
 	if err := s.openRedis(); err != nil {
-		return nil, err
-	}
-	return s, nil
-}
-
-// OpenMetadata opens the store and the Redis for metadata.
-func OpenMetadata(ctx context.Context, c *config.Config) (*Storage, error) {
-	s, err := OpenTables(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	s.Redis, err = backend.Client(c.Redis)
-	if err != nil {
 		return nil, err
 	}
 	return s, nil

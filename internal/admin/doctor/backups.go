@@ -33,6 +33,11 @@ func (d diagnosis) backups(ctx context.Context, s *direct.Storage) []Finding {
 	if err != nil {
 		return nil
 	}
+	for i, t := range targets {
+		if t.Failure != "" {
+			targets[i].Failure = d.detail(t.Failure)
+		}
+	}
 	return backupHistory{targets, installation, d.Backup.MaxAge}.findings(time.Now())
 }
 

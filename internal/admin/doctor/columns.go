@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // maxColumnFindings bounds the findings about records without columns: a wrong default can affect every topic.
@@ -17,11 +17,11 @@ const maxColumnFindings = 10
 // columns reports the records that got no typed columns, the columns that lack values or do not fit the format, and the
 // tables that may have outdated rows.
 func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []Finding) {
-	topics, _ := backend.ResolvedTopics(ctx, d.Config, s.Redis)
+	topics, _ := d.visibleTopics(ctx, s.Redis)
 	tiered := map[string]*metadata.Topic{}
 	typed := false
 	for _, t := range topics {
-		if t.Config.RemoteStorage {
+		if t.Config.RemoteStorage && d.access.Allows(acl.Read, acl.Topic, t.Name) { // as for korvet tables describe
 			tiered[t.Name] = t
 			typed = typed || t.Config.RemoteTypedColumns
 		}
@@ -33,7 +33,7 @@ func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []F
 	source := inspect.Source{Settings: s.Settings, Store: s.Store}
 	list, err := source.Tables(ctx, func(_, topic string) bool { return tiered[topic] != nil })
 	if err != nil && typed {
-		return []Finding{check.Warn("cannot check whether records got columns: "+err.Error(), storeFirst)}
+		return []Finding{check.Warn("cannot check whether records got columns: "+d.detail(err.Error()), storeFirst)}
 	}
 	for _, t := range list {
 		topic := tiered[t.Topic]

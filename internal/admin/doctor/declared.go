@@ -24,6 +24,10 @@ func (d diagnosis) declaredTopics(ctx context.Context, client rueidis.Client) (f
 	}
 
 	for _, declared := range d.Declared.Topics {
+		if d.hides(declared.Name) {
+			continue
+		}
+
 		check := Check{Area: "topics", Subject: declared.Name}
 		i := slices.IndexFunc(all, func(t *metadata.Topic) bool { return t.Name == declared.Name })
 		if i < 0 {

@@ -9,19 +9,41 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
+
+// Options are those of Diagnose. A command that asks a broker sends them in JSON.
+type Options struct {
+	// Timeout limits each check.
+	Timeout time.Duration `json:"timeout"`
+
+	// The rest is set by the process that runs the checks.
+
+	// AsClient means that the installation may be on other machines, so no Redis is assumed at the default address.
+	AsClient bool `json:"-"`
+	// Access limits the topics that findings name. The zero value allows all.
+	Access acl.Access `json:"-"`
+	// Tables is the store, if it is open already.
+	Tables *direct.Storage `json:"-"`
+}
 
 // diagnosis has a method for each check that needs a broker's settings.
 type diagnosis struct {
 	*config.Config
-	timeout time.Duration
+	timeout    time.Duration
+	access     acl.Access
+	openTables *direct.Storage // nil: each check opens the store
 }
 
-// Diagnose checks the installation that a broker's settings describe. timeout limits each check. With asClient, the
-// installation may be on other machines, so no Redis is assumed at the default address.
-func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asClient bool) []Finding {
-	d := diagnosis{new(*c), timeout}
-	d.Redis.Timeout, d.Messages.Timeout = timeout, timeout
+// Diagnose checks the installation that a broker's settings describe.
+func Diagnose(ctx context.Context, c *config.Config, o Options) []Finding {
+	d := diagnosis{Config: new(*c), timeout: o.Timeout, access: o.Access, openTables: o.Tables}
+	d.Redis.Timeout, d.Messages.Timeout = o.Timeout, o.Timeout
+	return append(d.installation(ctx, o.AsClient), d.accessNotice()...)
+}
+
+// installation runs the checks that the state of Redis allows.
+func (d diagnosis) installation(ctx context.Context, asClient bool) []Finding {
 	if d.Redis.Peers.Enabled() {
 		return d.replicated(ctx)
 	}
@@ -65,14 +87,14 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.missingStore,
 		d.opened(openRedis, d.capacity),
 		d.opened(openRedis, d.tables),
-		d.opened(direct.OpenStorage, d.lostRecords),
+		d.opened(d.openStorage, d.lostRecords),
 		d.ignoredSnapshot,
-		d.opened(direct.OpenMetadata, d.recovery),
+		d.opened(d.openStorage, d.recovery),
 		d.opened(openRedis, d.backups),
 		d.damagedEnds,
 		d.opened(openRedis, d.topicRestores),
 		d.foreignFiles,
-		d.opened(direct.OpenMetadata, d.columns),
+		d.opened(d.openStorage, d.columns),
 		d.connected(d.layouts),
 		d.brokers,
 	)
@@ -83,6 +105,13 @@ type opener func(context.Context, *config.Config) (*direct.Storage, error)
 
 func openRedis(_ context.Context, c *config.Config) (*direct.Storage, error) {
 	return direct.OpenRedis(c)
+}
+
+func (d diagnosis) openStorage(ctx context.Context, c *config.Config) (*direct.Storage, error) {
+	if d.openTables != nil {
+		return d.openTables.WithRedis(c)
+	}
+	return direct.OpenStorage(ctx, c)
 }
 
 // opened gives a check its storage. Other checks report a Redis or a store that is not set or cannot be opened.

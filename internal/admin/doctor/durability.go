@@ -80,6 +80,7 @@ func (d diagnosis) durability(ctx context.Context) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	report, err := source.Read(ctx)
+	report.HideTopics(d.access.AllowsTopic)
 	findings := Durability(report)
 	if err != nil {
 		findings = append(findings, Check{Area: "durability"}.Warn(err.Error(), RedisFix))

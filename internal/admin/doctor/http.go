@@ -42,6 +42,17 @@ func (c Check) HTTP(ctx context.Context, ours endpoint.Identity, catalog bool) [
 	return findings
 }
 
+// Unanswering asks the HTTP port at the URL in Subject why its broker cannot run the checks. It finds nothing unless
+// isBroker accepts the response's headers.
+func (c Check) Unanswering(ctx context.Context, isBroker func(http.Header) bool) []Finding {
+	before := time.Now()
+	resp, body, err := get(ctx, c.Subject+"/readyz")
+	if err != nil || !isBroker(resp.Header) {
+		return nil
+	}
+	return c.readiness(resp, body, before)
+}
+
 // readiness interprets the response to a request for /readyz that was sent after the time before.
 func (c Check) readiness(resp *http.Response, body string, before time.Time) []Finding {
 	const fix = "resolve the other findings, then read the broker's log"

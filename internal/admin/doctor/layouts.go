@@ -6,13 +6,12 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/health/layoutadvice"
 )
 
 // layouts reports the topics that would do better in the batch layout.
 func (d diagnosis) layouts(ctx context.Context, client rueidis.Client) (findings []Finding) {
-	topics, err := backend.ResolvedTopics(ctx, d.Config, client)
+	topics, err := d.visibleTopics(ctx, client)
 	if err != nil {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/health/tablerepair"
@@ -20,9 +21,10 @@ func (d diagnosis) lostRecords(ctx context.Context, s *direct.Storage) []Finding
 
 	reports, err := s.TableRepair("").Check(ctx)
 	if err != nil && !errors.Is(err, direct.ErrNoLabel) { // the check of recovery reports the label
-		return []Finding{Check{Area: "tables"}.Warn("cannot check the tables for missing records: "+err.Error(), storeFirst)}
+		check := Check{Area: "tables"}
+		return []Finding{check.Warn("cannot check the tables for missing records: "+d.detail(err.Error()), storeFirst)}
 	}
-	return damageFindings(reports)
+	return damageFindings(slices.DeleteFunc(reports, func(r *tablerepair.Report) bool { return d.hides(r.Topic) }))
 }
 
 func damageFindings(reports []*tablerepair.Report) (findings []Finding) {

@@ -13,7 +13,7 @@ import (
 )
 
 // memoryUse names what fills a primary that is short of memory. It is an error once topics are held back.
-func (c Check) memoryUse(s *pressure.Snapshot) []Finding {
+func (c Check) memoryUse(s *pressure.Snapshot, hides func(topic string) bool) []Finding {
 	report, effect := c.Warn, "writes to large topics are slowed down"
 	if s.Full() {
 		report, effect = c.Fail, "writes to large topics are held back"
@@ -21,7 +21,9 @@ func (c Check) memoryUse(s *pressure.Snapshot) []Finding {
 	usage := fmt.Sprintf("%s of %s are used", humanize.IBytes(uint64(s.Used)), humanize.IBytes(uint64(s.Limit)))
 	findings := []Finding{report(usage+", so "+effect, "free memory or raise maxmemory")}
 	for _, t := range s.Largest() {
-		findings = append(findings, c.Warn(t.String(), t.Pin.Fix()))
+		if !hides(t.Name) {
+			findings = append(findings, c.Warn(t.String(), t.Pin.Fix()))
+		}
 	}
 	if other := s.Other(); other != "" {
 		findings = append(findings, c.Warn(other, "look for large keys with 'redis-cli --memkeys'"))
@@ -41,9 +43,9 @@ func (d diagnosis) memory(ctx context.Context, s *direct.Storage) (findings []Fi
 		}
 		check := Check{Area: "memory", Subject: shard}
 		if snapshot, err := d.snapshot(ctx, s, shard); err != nil {
-			findings = append(findings, check.Warn("cannot find what uses the memory: "+err.Error(), RedisFix))
+			findings = append(findings, check.Warn("cannot find what uses the memory: "+d.detail(err.Error()), RedisFix))
 		} else {
-			findings = append(findings, check.memoryUse(snapshot)...)
+			findings = append(findings, check.memoryUse(snapshot, d.hides)...)
 		}
 	}
 	return findings

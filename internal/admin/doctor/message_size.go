@@ -31,7 +31,9 @@ func (d diagnosis) messageSizes(ctx context.Context, s *direct.Storage) (finding
 	// A broker's default can affect thousands of topics, so those with equal settings share one check.
 	bySettings := map[topicconfig.Effective][]string{}
 	for _, t := range topics {
-		bySettings[t.Config] = append(bySettings[t.Config], t.Name)
+		if !d.hides(t.Name) {
+			bySettings[t.Config] = append(bySettings[t.Config], t.Name)
+		}
 	}
 	policy := batchlimit.Policy{Settings: batchlimit.NewSettings(d.Config), Schema: schema, Redis: s.Messages}
 	byWarning := map[string][]string{}

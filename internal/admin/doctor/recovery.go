@@ -36,7 +36,7 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 	}
 	if found.Incomplete() {
 		if evidence, _ := recovery.Evidence(ctx, s.EvidenceSource(), found.ClusterID); evidence != "" {
-			return []Finding{check.Fail("Redis has lost data: the store holds "+evidence,
+			return []Finding{check.Fail("Redis has lost data: the store holds "+d.detail(evidence),
 				"bring its old data back if you can, and otherwise "+fix)}
 		}
 		return nil
@@ -87,9 +87,13 @@ func (d diagnosis) strandedTables(ctx context.Context, s *direct.Storage) (findi
 	stranded, err := recovery.FindStranded(ctx, s.RecoverySource(), s.Metadata(""))
 	if err != nil {
 		check := Check{Area: "recovery"}
-		return []Finding{check.Warn("cannot compare the tables with Redis: "+err.Error(), storeFirst)}
+		return []Finding{check.Warn("cannot compare the tables with Redis: "+d.detail(err.Error()), storeFirst)}
 	}
 	for _, t := range stranded {
+		if d.hides(t.Topic) {
+			continue
+		}
+
 		message := "Redis has lost this topic, whose records are in " + t.Location
 		fix := "stop the brokers and run 'korvet recover', or remove that folder to give the records up"
 		if d.Redis.Peers.Enabled() { // its Redis stops with its brokers
@@ -123,7 +127,7 @@ func (d diagnosis) rewound(ctx context.Context, s *direct.Storage, found *metada
 	if err == nil && report.Generation == found.Generation && time.Since(report.Time) < rewindReportAge {
 		prefix := "Redis went back in time at " + report.Time.Format(time.RFC3339) + ": "
 		for _, note := range report.Notes {
-			findings = append(findings, check.Warn(prefix+note.Problem, note.Fix))
+			findings = append(findings, check.Warn(prefix+d.detail(note.Problem), d.detail(note.Fix)))
 		}
 	}
 	if !d.Storage.Remote.RecoveryFile.Enabled {
@@ -151,14 +155,14 @@ func (d diagnosis) recoveryFile(ctx context.Context, s *direct.Storage, found *m
 	}
 	progress, err := recoveryfile.Redis{Client: s.Redis, Namespace: d.Namespace}.Progress(ctx)
 	if progress.Failure != "" {
-		return check.Fail("the recovery file cannot be written: "+progress.Failure,
+		return check.Fail("the recovery file cannot be written: "+d.detail(progress.Failure),
 			"let the storage workers list, read, write and delete objects in this folder")
 	}
 	var newest recoveryfile.Found
 	if err == nil {
 		newest, err = archive.Newest(ctx, found.ClusterID)
 	}
-	switch missing := missingTopic(found, newest.State); {
+	switch missing := d.missingTopic(found, newest.State); {
 	case err != nil:
 		return check.Warn("cannot read the recovery file: "+err.Error(), storeFirst)
 	case len(newest.Corrupt) > 0:
@@ -174,7 +178,7 @@ func (d diagnosis) recoveryFile(ctx context.Context, s *direct.Storage, found *m
 }
 
 // missingTopic names a topic that should be in a recovery file and is not. state may be nil.
-func missingTopic(found *metadata.StoredState, state *recoveryfile.State) string {
+func (d diagnosis) missingTopic(found *metadata.StoredState, state *recoveryfile.State) string {
 	saved := map[string]bool{}
 	if state != nil {
 		for _, t := range state.Topics {
@@ -183,7 +187,8 @@ func missingTopic(found *metadata.StoredState, state *recoveryfile.State) string
 	}
 	var missing []string
 	for name, t := range found.Topics {
-		if !t.Internal() && !saved[t.ID.String()] && time.Since(time.UnixMilli(t.CreatedMs)) > recoveryFileLag {
+		due := !t.Internal() && time.Since(time.UnixMilli(t.CreatedMs)) > recoveryFileLag
+		if due && !saved[t.ID.String()] && !d.hides(name) {
 			missing = append(missing, name)
 		}
 	}

@@ -123,7 +123,9 @@ func (d diagnosis) topicsWithoutStore(ctx context.Context, client rueidis.Client
 		const fix = "resolve the findings about Redis first"
 		return []Finding{check.Warn("cannot check whether a topic needs a store: "+err.Error(), fix)}
 	}
-	maps.DeleteFunc(topics, func(_ string, t *metadata.Topic) bool { return !topicconfig.Tiered(t.Configs) })
+	maps.DeleteFunc(topics, func(name string, t *metadata.Topic) bool {
+		return !topicconfig.Tiered(t.Configs) || d.hides(name)
+	})
 	return []Finding{check.NoStore(slices.Sorted(maps.Keys(topics)))}
 }
 
@@ -140,7 +142,7 @@ func (d diagnosis) externalCatalog(ctx context.Context, store objstore.Store) Fi
 				"correct korvet.storage.remote.catalog.uri, unless the first tiered topic is still to be created")
 		}
 	}
-	table, err := backend.ExternalCatalog(d.Config, store)
+	table, err := d.openCatalog(store)
 	if err == nil {
 		_, _, err = table(d.Namespace, fmt.Sprint("korvet_doctor_", time.Now().UnixNano())).Load(ctx)
 	}
@@ -149,4 +151,11 @@ func (d diagnosis) externalCatalog(ctx context.Context, store objstore.Store) Fi
 			"korvet.storage.remote.catalog.uri and the credentials in korvet.storage.remote.catalog.properties")
 	}
 	return check.Pass("the catalog responds")
+}
+
+func (d diagnosis) openCatalog(store objstore.Store) (func(namespace, name string) chain.Catalog, error) {
+	if d.openTables != nil {
+		return d.openTables.Settings.Catalog, nil
+	}
+	return backend.ExternalCatalog(d.Config, store)
 }

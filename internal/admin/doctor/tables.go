@@ -7,10 +7,8 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/health/freshness"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // maxTableFindings bounds the findings about stale tables: a failure's text can differ for each of thousands.
@@ -53,14 +51,14 @@ func (c Check) StaleTables(reasons map[string]freshness.Reason) (findings []Find
 
 // tables reports why the tables of tiered topics are stale. It needs no running broker.
 func (d diagnosis) tables(ctx context.Context, s *direct.Storage) []Finding {
-	topics, _ := backend.ResolvedTopics(ctx, d.Config, s.Redis)
+	topics, _ := d.visibleTopics(ctx, s.Redis)
 	topics = slices.DeleteFunc(topics, func(t *metadata.Topic) bool { return !t.Config.RemoteStorage })
 	if len(topics) == 0 {
 		return nil
 	}
 	check := Check{Area: "tables"}
 	source := freshness.Source{Namespace: d.Namespace, Metadata: s.Redis, Messages: s.Messages}
-	reasons, err := source.Explain(ctx, topics, acl.Access{})
+	reasons, err := source.Explain(ctx, topics, d.access)
 	if err != nil {
 		return []Finding{check.Warn("cannot check whether tables are stale: "+err.Error(), RedisFix)}
 	}

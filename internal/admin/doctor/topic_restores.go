@@ -11,6 +11,10 @@ import (
 func (d diagnosis) topicRestores(ctx context.Context, s *direct.Storage) (findings []Finding) {
 	restores, _ := s.Metadata("").TopicRestores(ctx)
 	for _, t := range restores {
+		if d.hides(t.Topic) {
+			continue
+		}
+
 		problem := "its restore on " + t.Host + " began at " + t.Began.Format(time.RFC3339) +
 			" and has not ended, so its data may take room in Redis and the store"
 		fix := "unless 'korvet backup restore' is still running, repeat it, which also deletes that data"

@@ -51,7 +51,9 @@ func (d diagnosis) overflow(ctx context.Context, client rueidis.Client) []Findin
 	if err != nil {
 		return nil
 	}
-	maps.DeleteFunc(all, func(_ string, t *metadata.Topic) bool { return !topicconfig.Overflowed(t.Configs) })
+	maps.DeleteFunc(all, func(name string, t *metadata.Topic) bool {
+		return !topicconfig.Overflowed(t.Configs) || d.hides(name)
+	})
 	if len(all) == 0 && !d.Overflows() {
 		return nil
 	}

@@ -15,19 +15,34 @@ import (
 )
 
 // ErrNoReport means that the broker does not know a report.
-var ErrNoReport = errors.New("the broker is not korvet 0.7.0 or later: give its settings with --config instead")
+var ErrNoReport = errors.New("the broker is not korvet 0.8.0 or later: give its settings with --config instead")
+
+// CommandError is the failure of a report or a change that the broker has worked on.
+type CommandError string
+
+func (e CommandError) Error() string { return string(e) }
 
 // ReadReport decodes one of the reports of package reportwire into result. It asks the brokers that the user has named,
 // so it also works while their advertised addresses are wrong.
-func ReadReport(ctx context.Context, client *kgo.Client, name string, result any) (err error) {
+func ReadReport(ctx context.Context, client *kgo.Client, name string, result any) error {
+	resp, _, err := askSeeds(ctx, client, reportwire.Request(name).RequestWith)
+	if err != nil {
+		return err
+	}
+	return decodeReport(resp, name, result)
+}
+
+// askSeeds returns the response of the first seed broker that gives one, and that broker.
+func askSeeds[T any](
+	ctx context.Context, client *kgo.Client, request func(context.Context, kmsg.Requestor) (T, error),
+) (resp T, _ *kgo.Broker, err error) {
 	for _, seed := range client.SeedBrokers() {
-		var resp *kmsg.DescribeConfigsResponse
-		resp, err = reportwire.Request(name).RequestWith(ctx, seed)
+		resp, err = request(ctx, seed)
 		if err == nil {
-			return decodeReport(resp, name, result)
+			return resp, seed, nil
 		}
 	}
-	return fmt.Errorf("ask the broker: %w", err)
+	return resp, nil, fmt.Errorf("ask the broker: %w", err)
 }
 
 func decodeReport(resp *kmsg.DescribeConfigsResponse, name string, result any) error {
@@ -36,17 +51,29 @@ func decodeReport(resp *kmsg.DescribeConfigsResponse, name string, result any) e
 	}
 
 	r := &resp.Resources[0]
-	message := *cmp.Or(r.ErrorMessage, new(""))
-	switch err := kerr.ErrorForCode(r.ErrorCode); {
-	case errors.Is(err, kerr.InvalidRequest) && message != "": // the report's own failure
-		return errors.New(message)
-	case err != nil:
-		return &brokerError{operation: "ask the broker", message: message, err: err}
-	case len(r.Configs) != 1 || r.Configs[0].Name != name || r.Configs[0].Value == nil:
+	if err := commandError(r.ErrorCode, r.ErrorMessage); err != nil {
+		return err
+	}
+	if len(r.Configs) != 1 || r.Configs[0].Name != name || r.Configs[0].Value == nil {
 		return ErrNoReport
 	}
+	return decodeJSON([]byte(*r.Configs[0].Value), result)
+}
 
-	if err := json.Unmarshal([]byte(*r.Configs[0].Value), result); err != nil {
+// commandError returns nil for code 0.
+func commandError(code int16, text *string) error {
+	message := *cmp.Or(text, new(""))
+	switch err := kerr.ErrorForCode(code); {
+	case errors.Is(err, kerr.InvalidRequest) && message != "":
+		return CommandError(message)
+	case err != nil:
+		return &brokerError{operation: "ask the broker", message: message, err: err}
+	}
+	return nil
+}
+
+func decodeJSON(text []byte, result any) error {
+	if err := json.Unmarshal(text, result); err != nil {
 		return fmt.Errorf("decode the broker's report: %w", err)
 	}
 	return nil

@@ -2,14 +2,11 @@ package topicstats
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/redis/rueidis"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -116,17 +113,17 @@ func (s *Report) MeasureCodecs(ctx context.Context, sample []Record) error {
 
 // MeasureRedis adds the Redis memory per record to the rows of MeasureCodecs and updates the recommendation. On an
 // error it changes no row, because the rows must stay comparable.
-func (s *Report) MeasureRedis(ctx context.Context, client rueidis.Client, namespace string) (err error) {
+func (s *Report) MeasureRedis(ctx context.Context, measure Meter) error {
 	rows := slices.Clone(s.Rows)
 	for i, m := range s.methods {
-		scratch := Scratch{
-			Client: client, Key: namespace + ":storage:scratch:" + strings.ToLower(rand.Text()), Now: time.Now,
-		}
-		rows[i].RedisBytes, err = scratch.Measure(ctx, m, s.measured)
+		memory, err := measure(ctx, Entries(m, s.measured))
+		s.Redis = memory.Redis
 		if err != nil {
 			return errors.Join(ctx.Err(), err)
 		}
+		rows[i].RedisBytes = memory.Bytes
 	}
+
 	s.Rows = rows
 	s.Recommended = Recommend(rows)
 	return nil

@@ -3,9 +3,11 @@ package topicstats
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -27,9 +29,30 @@ type Scratch struct {
 	Now    func() time.Time
 }
 
-// Measure returns the bytes that a record takes, with all its fields and its share of the stream. At most 4,000 records
-// and 16 MiB are written.
-func (s Scratch) Measure(ctx context.Context, m Method, records []Record) (bytes float64, err error) {
+// Memory is the result of a Meter.
+type Memory struct {
+	Bytes float64 `json:"bytes"`           // of an entry, with its share of the stream
+	Redis string  `json:"redis,omitempty"` // where it was measured
+}
+
+// Meter measures the memory that entries take in a stream.
+type Meter func(context.Context, []Entry) (Memory, error)
+
+// InRedis returns the Meter of the Redis at address.
+func InRedis(client rueidis.Client, address, namespace string) Meter {
+	return func(ctx context.Context, entries []Entry) (Memory, error) {
+		key := namespace + ":storage:scratch:" + strings.ToLower(rand.Text())
+		bytes, err := Scratch{Client: client, Key: key, Now: time.Now}.Measure(ctx, entries)
+		return Memory{Bytes: bytes, Redis: address}, err
+	}
+}
+
+// Measure returns the bytes that an entry takes, with all its fields and its share of the stream.
+func (s Scratch) Measure(ctx context.Context, entries []Entry) (bytes float64, err error) {
+	if err := checkEntries(entries); err != nil {
+		return 0, err
+	}
+
 	defer func() {
 		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlinkTimeout)
 		defer cancel()
@@ -37,19 +60,12 @@ func (s Scratch) Measure(ctx context.Context, m Method, records []Record) (bytes
 			err = fmt.Errorf("remove scratch stream: %w", e)
 		}
 	}()
-	written, size := 0, 0
+	written := 0
 	base := s.Now().UnixMilli() // ids look like a log's: a few records share a ms
 	var batch rueidis.Commands
-	for _, r := range records[:min(len(records), scratchRecords)] {
-		fields := r.fields(m)
-		for _, f := range fields {
-			size += len(f)
-		}
-		if size > scratchBytes {
-			break
-		}
+	for _, entry := range entries {
 		id := strconv.FormatInt(base+int64(written/10), 10) + "-" + strconv.Itoa(written+1)
-		batch = append(batch, s.Client.B().Arbitrary("XADD").Keys(s.Key).Args(id).Args(fields...).Build())
+		batch = append(batch, s.Client.B().Arbitrary("XADD").Keys(s.Key).Args(id).Args(entry.fields()...).Build())
 		written++
 		if len(batch) == scratchBatchSize {
 			if err := s.write(ctx, batch); err != nil {
@@ -84,25 +100,4 @@ func (s Scratch) write(ctx context.Context, batch rueidis.Commands) error {
 		}
 	}
 	return nil
-}
-
-// fields returns the fields of the record's stream entry, in the order of docs/reference/redis.md.
-func (r Record) fields(m Method) []string {
-	var fields []string
-	if r.Value != nil {
-		fields = append(fields, "value", string(m.Codec.Append(nil, r.Value, m.Dictionary)))
-	}
-	if r.Key != nil {
-		fields = append(fields, "key", string(r.Key))
-	}
-	if r.Headers != nil {
-		fields = append(fields, "headers", string(r.Headers))
-	}
-	if !r.Stamped {
-		fields = append(fields, "timestamp", strconv.FormatInt(r.Timestamp, 10))
-	}
-	if fields == nil {
-		fields = []string{"headers", "\x00"}
-	}
-	return fields
 }

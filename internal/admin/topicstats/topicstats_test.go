@@ -106,7 +106,7 @@ func TestScratchStreamIsMeasuredAndRemoved(t *testing.T) {
 	redis := redistest.Start(t)
 	s := Scratch{Client: redis.Client(), Key: "korvet:storage:scratch:x", Now: time.Now}
 	records := append(events(1000), Record{Key: []byte("tombstone"), Headers: []byte("\x00")}, Record{Stamped: true})
-	plain, err := s.Measure(t.Context(), Method{}, records)
+	plain, err := s.Measure(t.Context(), Entries(Method{}, records))
 	if err != nil || plain < 150 || plain > 400 {
 		t.Errorf("%.0f bytes a record, %v", plain, err)
 	}
@@ -114,7 +114,7 @@ func TestScratchStreamIsMeasuredAndRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if small, err := s.Measure(t.Context(), methods[5], records[500:]); err != nil || small > 0.7*plain {
+	if small, err := s.Measure(t.Context(), Entries(methods[5], records[500:])); err != nil || small > 0.7*plain {
 		t.Errorf("with a dictionary %.0f bytes, %v", small, err)
 	}
 	mustBeEmpty(t, redis)
@@ -126,7 +126,7 @@ func TestScratchStreamIsRemovedAfterCancellation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	s := Scratch{Client: redis.Client(), Key: "scratch", Now: time.Now}
-	if _, err := s.Measure(ctx, Method{}, events(10)); !errors.Is(err, context.Canceled) {
+	if _, err := s.Measure(ctx, Entries(Method{}, events(10))); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 	mustBeEmpty(t, redis)
@@ -136,7 +136,7 @@ func TestAScratchStreamIsBoundedAndExpires(t *testing.T) {
 	redis := redistest.Start(t)
 	s := Scratch{Client: redis.Client(), Key: "scratch", Now: time.Now}
 	large := Record{Value: bytes.Repeat([]byte("x"), 6<<20)}
-	if _, err := s.Measure(t.Context(), Method{}, []Record{large, large, large, large}); err != nil {
+	if _, err := s.Measure(t.Context(), Entries(Method{}, []Record{large, large, large, large})); err != nil {
 		t.Fatal(err)
 	}
 	reply := redis.Do("INFO", "commandstats")
@@ -151,7 +151,7 @@ func TestAScratchStreamIsBoundedAndExpires(t *testing.T) {
 func TestAFullRedisIsAnErrorAndLeavesNothing(t *testing.T) {
 	redis := redistest.Start(t, "--maxmemory", "1")
 	s := Scratch{Client: redis.Client(), Key: "scratch", Now: time.Now}
-	if _, err := s.Measure(t.Context(), Method{}, events(10)); err == nil || !strings.Contains(err.Error(), "OOM") {
+	if _, err := s.Measure(t.Context(), Entries(Method{}, events(10))); err == nil || !strings.Contains(err.Error(), "OOM") {
 		t.Errorf("got %v", err)
 	}
 	mustBeEmpty(t, redis)

@@ -69,13 +69,42 @@ const (
 // maxListed bounds the problems, and separately the holes, that a report lists.
 const maxListed = 1000
 
-// Progress is called after each file with the files read, their total number, and the bytes read.
-type Progress func(files, total int, bytes int64)
+// Progress says how far a verification has got. It is zero until the first file is read.
+type Progress struct {
+	Table string `json:"table"`
+	Files int    `json:"files"` // files read
+	Total int    `json:"total"`
+	Bytes int64  `json:"bytes"`
+	// Queued means that a broker is still busy with another client's verification.
+	Queued bool `json:"queued,omitempty"`
+}
+
+// VerifyNamed verifies the tables that Find returns for a name.
+func (s *Source) VerifyNamed(ctx context.Context, name string, progress func(Progress)) ([]*Report, error) {
+	list, err := s.Find(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+
+	var reports []*Report
+	for _, t := range list {
+		if t.State == StateNone {
+			return nil, fmt.Errorf("topic %s has no table yet: check that a storage worker is running, and try again later",
+				t.Topic)
+		}
+		report, err := s.Verify(ctx, t, progress)
+		if err != nil {
+			return nil, fmt.Errorf("verify table %s: %w", t.Name, err)
+		}
+		reports = append(reports, report)
+	}
+	return reports, nil
+}
 
 // Verify reads every data file of a table in full, and compares the records with those that Redis still has. Apart from
 // the file list, its memory does not grow with the table. Inconsistencies go into the report; an error means that the
-// verification could not finish.
-func (s *Source) Verify(ctx context.Context, t *Table, progress Progress) (*Report, error) {
+// verification could not finish. progress is called after each file, and may be nil.
+func (s *Source) Verify(ctx context.Context, t *Table, progress func(Progress)) (*Report, error) {
 	r := &Report{
 		Table: t.Name, Topic: t.Topic, Location: t.Location, State: t.State, Holes: []Hole{}, Problems: []Problem{},
 		Compaction: t.Compaction,
@@ -141,7 +170,7 @@ type verification struct {
 	part               *Part
 	report             *Report
 	hasExternalDeletes bool
-	progress           Progress
+	progress           func(Progress)
 
 	log  *logReader    // nil if Redis and the table have no offsets in common
 	lost offsetset.Set // given up by a repair
@@ -181,7 +210,7 @@ func (v *verification) files(ctx context.Context, files []manifest.File, last in
 		intact = intact && ok
 		v.report.Files++
 		if v.progress != nil {
-			v.progress(v.report.Files, v.table.Files, v.report.Bytes)
+			v.progress(Progress{Table: v.table.Name, Files: v.report.Files, Total: v.table.Files, Bytes: v.report.Bytes})
 		}
 	}
 	if len(files) > 1 && intact {

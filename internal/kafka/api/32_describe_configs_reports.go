@@ -71,7 +71,10 @@ func (h *configHandler) encodeReport(c *call, name string) (_ []byte, err error)
 		}
 		report, err = h.reports.Columns(ctx, topic)
 	default:
-		return nil, nil
+		report, err = h.commandReport(c, name)
+		if report == nil {
+			return nil, err
+		}
 	}
 
 	if err != nil {

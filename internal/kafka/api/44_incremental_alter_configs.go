@@ -1,10 +1,18 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
+)
 
 // IncrementalAlterConfigs (key 44), versions 0 to 1 (KIP-339): only the settings named change.
 
 func (h *configHandler) incrementalAlterConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+	if topic, cancel, ok := reportwire.RequestedRewrite(req); ok && c.servesCommands(h.commands) {
+		return h.serveRewrite(c, topic, cancel)
+	}
+
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	duplicates := repeated(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) string {
 		return resourceKey(r.ResourceType, r.ResourceName)

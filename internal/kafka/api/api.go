@@ -38,6 +38,7 @@ type Deps struct {
 	Primaries  batchlimit.Primaries
 	History    HistoryReader
 	Reports    Reports
+	Commands   Commands
 	Schema     *topicconfig.Schema
 	Now        func() time.Time
 	Random     io.Reader // for session and producer ids; must be safe for concurrent use

@@ -1,9 +1,11 @@
 package api
 
 // clusterHandler serves the requests with which Kafka's tools manage replicas, brokers, features and the KRaft quorum.
-// Korvet manages its cluster by other means, so these requests get a response but change nothing.
+// Korvet manages its cluster by other means, so these requests get a response but change nothing. The exception is
+// the storage format, which is a feature of its own.
 type clusterHandler struct {
-	cluster Cluster
+	cluster  Cluster
+	commands Commands
 
 	lookup  *topicLookup
 	brokers *brokerRoster
@@ -11,7 +13,8 @@ type clusterHandler struct {
 
 func newClusterHandler(d *Deps, shared *collaborators) *clusterHandler {
 	return &clusterHandler{
-		cluster: d.Cluster,
+		cluster:  d.Cluster,
+		commands: d.Commands,
 
 		lookup:  shared.lookup,
 		brokers: shared.brokers,

@@ -17,6 +17,8 @@ type configHandler struct {
 	schema  *topicconfig.Schema
 	log     *slog.Logger
 
+	commands Commands
+
 	lookup  *topicLookup
 	editor  *topicEditor
 	batches *batchChecker
@@ -34,6 +36,8 @@ func newConfigHandler(d *Deps, s *Settings, shared *collaborators) *configHandle
 		reports: d.Reports,
 		schema:  d.Schema,
 		log:     d.Log,
+
+		commands: d.Commands,
 
 		lookup:  shared.lookup,
 		editor:  shared.editor,

@@ -4,6 +4,8 @@
 //
 // A request names one report as the only setting of the cluster-wide broker resource. The setting's value is the report
 // in JSON. Other brokers ignore names that they do not know.
+//
+// The two commands that change something use Kafka's requests for changes: see UpgradeRequest and RewriteRequest.
 package reportwire
 
 import (

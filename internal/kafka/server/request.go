@@ -70,6 +70,8 @@ type ConnInfo struct {
 	Order any
 	// Gaps belongs to the handler too, which does the same for idempotent producers.
 	Gaps any
+	// Job belongs to the handler too, which keeps in it the work that goes on between two requests.
+	Job any
 	// Java belongs to the handler too, which sets it if the client says that it is Kafka's own.
 	Java atomic.Bool
 	// Librdkafka belongs to the handler too, which tracks the role of a client that is built on that library.

@@ -2,11 +2,15 @@ package merge
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 // rewriteUntilProperty is the sequence number up to which an operator wants all data files written again. New files get
@@ -37,7 +41,48 @@ func UnrewrittenOf(files *manifest.Files, s *tables.State) (left Unrewritten) {
 }
 
 // Rewriter asks the storage worker to write all of a table's data files again. Any process may use it.
-type Rewriter struct{ Table *tables.Table }
+type Rewriter struct {
+	Table *tables.Table
+	Topic string // for RewriteStatus
+}
+
+// RewriteStatus is what korvet tables rewrite learns of a table.
+type RewriteStatus struct {
+	Topic string `json:"topic"`
+	// Requested is false if no rewrite was ever requested, or the last one was cancelled.
+	Requested bool `json:"requested"`
+	Unrewritten
+}
+
+// conflictPause is the wait after another commit has come first.
+const conflictPause = 100 * time.Millisecond
+
+// Change is Request or Cancel, repeated until no other commit comes first.
+func (x Rewriter) Change(ctx context.Context, cancel bool) (RewriteStatus, error) {
+	change := x.Request
+	if cancel {
+		change = x.Cancel
+	}
+
+	left, err := change(ctx)
+	for errors.Is(err, chain.ErrConflict) && wait.Sleep(ctx, conflictPause) {
+		left, err = change(ctx)
+	}
+	return RewriteStatus{Topic: x.Topic, Requested: !cancel, Unrewritten: left}, err
+}
+
+// Status returns what is left to do.
+func (x Rewriter) Status(ctx context.Context) (RewriteStatus, error) {
+	s, err := x.Table.State(ctx)
+	if err != nil {
+		return RewriteStatus{}, err
+	}
+	files, err := x.Table.Files(ctx, s)
+	if err != nil {
+		return RewriteStatus{}, err
+	}
+	return RewriteStatus{Topic: x.Topic, Requested: RewriteUntil(s) != 0, Unrewritten: UnrewrittenOf(files, s)}, nil
+}
 
 // Request begins a rewrite of the current files, unless one is running. It returns what there is to do.
 func (x Rewriter) Request(ctx context.Context) (Unrewritten, error) {

@@ -159,7 +159,7 @@ groups:
           summary: "The clocks of Redis and {{ $labels.instance }} differ."
           description: Correct them before restarting a broker.
       - alert: KorvetCertificateExpiring
-        expr: korvet_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400 or korvet_tls_reload_failed == 1
+        expr: korvet_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400 or korvet_tls_reload_failed == 1
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -67,7 +67,7 @@ func (h *httpService) open(a *authentication) {
 	auth := a.httpAuth(h.ports.httpAddr())
 	o := web.Options{
 		NotReady: h.withProgress(h.health.notReady), Notes: h.health.notes,
-		Metrics: h.metrics.Handler(), Profiles: h.cfg.HTTP.Pprof,
+		Metrics: h.notingScrapes(), Profiles: h.cfg.HTTP.Pprof,
 		Access: h.access, Auth: auth,
 		Identify: h.health.identify, Registry: h.schemaAPI(),
 	}

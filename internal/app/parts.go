@@ -127,6 +127,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	metadataOptions.LosslessFailover = p.cfg.Redis.Peers.Enabled()
 	metadataOptions.LogServers = func() string { return p.logs.Servers() }
 	metadataOptions.RedisRun = func() string { return p.crashes.RedisRun() }
+	metadataOptions.Safeguards = p.safeguards
 	p.rewind = p.newRewindWatcher()
 	if p.rewind != nil {
 		metadataOptions.AwaitCatchUp = p.rewind.AwaitTopic

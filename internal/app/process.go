@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"runtime"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -27,6 +29,7 @@ type process struct {
 
 	childLoad    loadProgress
 	externalLoad loadProgress
+	lastScrape   atomic.Pointer[time.Time] // of /metrics
 
 	running sync.WaitGroup // the background goroutines
 	failed  chan error     // receives the fatal error; capacity 1

@@ -22,8 +22,9 @@ import (
 type doctorFlags struct {
 	redisFlags
 	connectionFlags
-	json    bool
-	timeout time.Duration
+	json       bool
+	production bool
+	timeout    time.Duration
 }
 
 func newDoctor(e *env) *cobra.Command {
@@ -38,6 +39,7 @@ The broker that -b, a variable or a profile names runs the checks, and the comma
 client would. With a broker's settings instead, such as --config, the command runs the checks itself, and no broker has
 to be running. Run it as the broker's user then.` + settingsHelp,
 		Example: `  korvet doctor
+  korvet doctor --production
   sudo -u korvet korvet doctor --config /etc/korvet/korvet.yml
   korvet doctor -b broker:9092 --command-config client.properties`,
 		Args:        noArgs,
@@ -52,6 +54,7 @@ to be running. Run it as the broker's user then.` + settingsHelp,
 	flags := cmd.Flags()
 	f.redisFlags.define(flags)
 	f.connectionFlags.define(flags)
+	flags.BoolVar(&f.production, "production", false, "also go through the checklist for production")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit of each check")
 	return cmd
@@ -61,6 +64,9 @@ func (f *doctorFlags) run(ctx context.Context, e *env) error {
 	defer e.startProgress("running checks").stop()
 
 	findings := f.checkInstallation(ctx, e)
+	if f.production {
+		findings = doctor.RequireChecklist(findings)
+	}
 	if f.named || f.hasSecurity() {
 		findings = append(findings, f.checkClient(ctx)...)
 	}
@@ -71,7 +77,9 @@ func (f *doctorFlags) run(ctx context.Context, e *env) error {
 }
 
 // options returns what the flags say about the checks, whichever process runs them.
-func (f *doctorFlags) options() doctor.Options { return doctor.Options{Timeout: f.timeout} }
+func (f *doctorFlags) options() doctor.Options {
+	return doctor.Options{Timeout: f.timeout, Production: f.production}
+}
 
 // loadSettings returns a nil Config if the settings are unusable. A client does not need to read those of the service.
 func (f *doctorFlags) loadSettings(e *env, asClient bool) (_ *config.Config, findings []doctor.Finding) {

@@ -125,7 +125,9 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 
 	self := c.self
 	self.Format, self.MaxFormat = format, NewestFormat
-	entry, err := json.Marshal(registration{Node: self, Dead: c.deadBrokers(), RedisRun: c.opt.RedisRun()})
+	entry, err := json.Marshal(registration{
+		Node: self, Dead: c.deadBrokers(), RedisRun: c.opt.RedisRun(), Safeguards: c.opt.Safeguards(),
+	})
 	if err != nil {
 		return fmt.Errorf("encode broker: %w", err)
 	}

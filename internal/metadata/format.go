@@ -111,7 +111,8 @@ func RaiseFormat(ctx context.Context, client rueidis.Client, namespace, clusterI
 // Brokers is the list of registered brokers at one moment.
 type Brokers struct {
 	Live, Silent []Node
-	NowMs        int64 // Redis's time
+	NowMs        int64                // Redis's time
+	Safeguards   map[int32]Safeguards // by id, of the brokers that report them
 }
 
 // ReadBrokers lists the registered brokers. A broker without a heartbeat within stale counts as silent.
@@ -120,11 +121,16 @@ func ReadBrokers(ctx context.Context, client rueidis.Client, namespace string, s
 	if err != nil {
 		return Brokers{}, fmt.Errorf("list brokers: %w", err)
 	}
-	b := Brokers{NowMs: integer(reply, 0)}
+	b := Brokers{NowMs: integer(reply, 0), Safeguards: map[int32]Safeguards{}}
 	for i := 1; i < len(reply); i++ {
-		var n Node
-		if err := json.Unmarshal([]byte(text(reply, i)), &n); err != nil {
+		var entry registration
+		if err := json.Unmarshal([]byte(text(reply, i)), &entry); err != nil {
 			return Brokers{}, fmt.Errorf("decode broker: %w", err)
+		}
+
+		n := entry.Node
+		if entry.Safeguards != nil {
+			b.Safeguards[n.ID] = *entry.Safeguards
 		}
 		if b.NowMs-n.SeenMs <= stale.Milliseconds() {
 			b.Live = append(b.Live, n)

@@ -50,6 +50,8 @@ type registration struct {
 	Dead []int32 `json:"dead,omitempty"`
 	// RedisRun is from Options. Versions before 0.8.0 never set it.
 	RedisRun string `json:"redis_run,omitempty"`
+	// Safeguards is from Options. Versions before 0.8.0 never set it.
+	Safeguards *Safeguards `json:"safeguards,omitempty"`
 }
 
 // reading is the content of korvet:broker:nodes at one moment.

@@ -48,6 +48,8 @@ type Options struct {
 	LogServers func() string
 	// RedisRun, if set, names the period in which Redis has kept every write. Heartbeats carry it for UncleanStop.
 	RedisRun func() string
+	// Safeguards, if set, returns what heartbeats carry for korvet doctor.
+	Safeguards func() *Safeguards
 
 	Schema *topicconfig.Schema
 	Log    *slog.Logger
@@ -66,6 +68,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.RedisRun == nil {
 		o.RedisRun = func() string { return "" }
+	}
+	if o.Safeguards == nil {
+		o.Safeguards = func() *Safeguards { return nil }
 	}
 	if o.AwaitCatchUp == nil {
 		o.AwaitCatchUp = func(context.Context, string) error { return nil }

@@ -21,13 +21,14 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/authority"
 )
 
 // ClientFix is the advice for a client that cannot connect to its bootstrap brokers.
 const ClientFix = "make sure that a broker listens there, " +
 	"and that --command-config or the --tls and --sasl flags match its listener"
 
-const certificateNotice = 14 * 24 * time.Hour
+const certificateNotice = 30 * 24 * time.Hour
 
 // Listener is what is known about the Kafka listener behind an advertised address.
 type Listener struct {
@@ -130,10 +131,14 @@ func (p *tlsPeer) config() *tls.Config {
 
 func (c Check) certificate(leaf *x509.Certificate, host, settings string, now time.Time) Finding {
 	fix, until := "put a new certificate for "+host+" in "+settings+"cert-file", leaf.NotAfter.Format(time.RFC3339)
+	if authority.IsIssuer(leaf.Issuer) {
+		fix = "run 'korvet certificates renew' where you ran 'korvet init'"
+	}
+
 	switch err := leaf.VerifyHostname(host); {
 	case err != nil:
 		return c.Fail("clients will reject its certificate: "+err.Error(),
-			fix+", or advertise a name that the certificate has")
+			fix+", so that it has that name, or advertise a name that the certificate has")
 	case now.After(leaf.NotAfter) || now.Before(leaf.NotBefore):
 		return c.Fail("its certificate is valid only from "+leaf.NotBefore.Format(time.RFC3339)+" to "+until, fix)
 	case leaf.NotAfter.Sub(now) < certificateNotice:

@@ -16,6 +16,8 @@ import (
 type Options struct {
 	// Timeout limits each check.
 	Timeout time.Duration `json:"timeout"`
+	// Production adds the checklist for production.
+	Production bool `json:"production,omitempty"`
 
 	// The rest is set by the process that runs the checks.
 
@@ -39,7 +41,12 @@ type diagnosis struct {
 func Diagnose(ctx context.Context, c *config.Config, o Options) []Finding {
 	d := diagnosis{Config: new(*c), timeout: o.Timeout, access: o.Access, openTables: o.Tables}
 	d.Redis.Timeout, d.Messages.Timeout = o.Timeout, o.Timeout
-	return append(d.installation(ctx, o.AsClient), d.accessNotice()...)
+
+	findings := d.installation(ctx, o.AsClient)
+	if o.Production {
+		findings = append(findings, d.production(ctx)...)
+	}
+	return append(findings, d.accessNotice()...)
 }
 
 // installation runs the checks that the state of Redis allows.

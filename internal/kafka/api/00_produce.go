@@ -185,6 +185,7 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 		return
 	}
 	part.count = b.Count
+	p.noteUnsafe(part.view.Name, b.ProducerID)
 	opt := part.view.appendOptions()
 	if part.view.Layout == record.SharedLayout {
 		opt.Route = p.routeShared(part, b)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
@@ -32,6 +33,8 @@ type produceHandler struct {
 	inlined  inlinePartitions
 	order    *retryorder.Guard
 	inflated *sizeBudget // decompressed records that wait to be appended
+
+	lastUnsafe atomic.Pointer[UnsafeProduce]
 }
 
 func newProduceHandler(d *Deps, s *Settings, shared *collaborators) *produceHandler {

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/security/tlsconfig"
@@ -27,6 +28,8 @@ const (
 	ownLifetime = 20 * 365 * day
 	// backdating lets a machine whose clock is behind accept a new certificate.
 	backdating = day
+
+	namePrefix = "korvet authority "
 )
 
 // Authority signs brokers' certificates.
@@ -47,7 +50,7 @@ func New(now time.Time) (*Authority, Pair, error) {
 
 	// Trust stores find an authority by its name, so two installations must not share one.
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "korvet authority " + rand.Text()[:8]},
+		Subject:   pkix.Name{CommonName: namePrefix + rand.Text()[:8]},
 		NotBefore: now.Add(-backdating), NotAfter: now.Add(ownLifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
@@ -74,6 +77,9 @@ func Load(files Pair) (*Authority, error) {
 	}
 	return &Authority{certificate: pair.Leaf, key: key}, nil
 }
+
+// IsIssuer reports whether a certificate's issuer has the name of an authority from New.
+func IsIssuer(issuer pkix.Name) bool { return strings.HasPrefix(issuer.CommonName, namePrefix) }
 
 // Expiry is when the authority's own certificate ends. No certificate that it signs lasts longer.
 func (a *Authority) Expiry() time.Time { return a.certificate.NotAfter }

@@ -24,6 +24,7 @@ ARGS ?=
 # Which benchmarks of test/production PROFILE=production runs.
 BENCH ?= MainJob
 # The options that PROFILE=replicated begins with.
+INIT := -systems init,kafka -measures lz4,large -sizes 1024 -partitions 12 -producers 1 -records 1024=300000 -idle-for 0
 REPLICATED := -replicated -systems korvet,batch,kafka -measures produce,tail,half -partitions 12 -producers 1 -warmup 0 -rounds 3
 # The length of each run of the soak test, and the number of runs.
 SOAK ?= 10m
@@ -138,7 +139,7 @@ ifeq ($(PROFILE),production)
 	env -u KORVET_BENCH_KAFKA KORVET_TEST_BINARY=$(CURDIR)/bin/korvet go test ./test/production -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 1h $(ARGS)
 else
 	$(GO_BUILD) -o bin/bench ./test/bench
-	bin/bench $(if $(filter replicated,$(PROFILE)),$(REPLICATED)) $(ARGS)
+	bin/bench $(if $(filter replicated,$(PROFILE)),$(REPLICATED)) $(if $(filter init,$(PROFILE)),$(INIT)) $(ARGS)
 endif
 
 .PHONY: clean

@@ -149,7 +149,7 @@ func (m *lookupMeasurement) run(ctx context.Context) (err error) {
 func (m *lookupMeasurement) writeKeys(ctx context.Context) error {
 	settings := map[string]*string{"remote.storage.enable": new("true"), "cleanup.policy": new("compact")}
 	maps.Copy(settings, m.broker.TopicSettings())
-	if err := load.CreateTopic(ctx, m.broker.Address(), lookupTopic, lookupPartitions, 1, settings); err != nil {
+	if err := m.admin().CreateTopic(ctx, m.broker.Address(), lookupTopic, lookupPartitions, 1, settings); err != nil {
 		return err
 	}
 

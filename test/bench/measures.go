@@ -80,7 +80,7 @@ func (m *measurement) spec(role, topic string) load.Spec {
 		buffered = 32 << 20 / m.shape.Size
 	}
 	return load.Spec{
-		Role: role, Address: m.system.LoadAddress(), Certificate: m.certificate, Buffered: buffered, Topic: topic,
+		Role: role, Address: m.system.LoadAddress(), Access: m.application(), Buffered: buffered, Topic: topic,
 		Partitions: int32(m.shape.Partitions), Producers: m.shape.Producers,
 		Records: m.Records[m.shape.Size], RecordSize: m.shape.Size,
 		Compressible: m.Compressible, Codec: m.Codec, Acks: m.Acks, Linger: 10 * time.Millisecond,
@@ -91,14 +91,14 @@ func (m *measurement) spec(role, topic string) load.Spec {
 func (m *measurement) withTopic(ctx context.Context, do func(topic string) error) error {
 	m.topics++
 	topic := fmt.Sprintf("bench-%d", m.topics)
-	if err := load.CreateTopic(ctx, m.system.Address(), topic, int32(m.shape.Partitions), m.replicas(),
+	if err := m.admin().CreateTopic(ctx, m.system.Address(), topic, int32(m.shape.Partitions), m.replicas(),
 		m.system.TopicSettings()); err != nil {
 		return err
 	}
 	if err := do(topic); err != nil {
 		return err
 	}
-	return load.DeleteTopic(ctx, m.system.Address(), topic)
+	return m.admin().DeleteTopic(ctx, m.system.Address(), topic)
 }
 
 func (m *measurement) produceAndCatchUp(ctx context.Context, catchUp bool) error {

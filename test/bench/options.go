@@ -74,8 +74,9 @@ type options struct {
 
 var (
 	// shownSystems have a column in the report.
-	shownSystems = []string{"raw", "korvet", "batch", "shared", "default", "default-batch", "kafka"}
+	shownSystems = []string{"raw", "korvet", "batch", "shared", "default", "default-batch", "init", "kafka"}
 	allSystems   = append(slices.Clone(shownSystems), "previous")
+	usualSystems = slices.DeleteFunc(slices.Clone(allSystems), func(name string) bool { return name == "init" })
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
 		"latency", "share", "http", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
@@ -137,10 +138,11 @@ func parseOptions(args []string) (*options, error) {
 
 func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
-	flags.StringVar(&l.systems, "systems", strings.Join(allSystems, ","),
+	flags.StringVar(&l.systems, "systems", strings.Join(usualSystems, ","),
 		"what to measure: korvet uses the record layout, batch and shared the others; kafka needs KORVET_BENCH_KAFKA; "+
 			"default is korvet without settings, with its child Redis and append-only file, "+
 			"and default-batch the same with topics in the batch layout; "+
+			"init has the settings of korvet init, and runs only beside kafka, which then has TLS; "+
 			"previous adds the last release in the same layouts, and lists what became slower")
 	flags.StringVar(&l.measures, "measures", strings.Join(allMeasures, ","),
 		"what to measure of each; traffic stands for "+strings.Join(trafficMeasures, ","))
@@ -253,10 +255,8 @@ func (o *options) complete() error {
 		o.Measures, o.Rounds, o.Warmup = []string{o.Profile}, 1, 0
 		o.KorvetSettings = append(o.KorvetSettings, "--korvet.http.pprof=true")
 	}
-	if o.Replicated {
-		if err := o.completeReplicated(); err != nil {
-			return err
-		}
+	if err := o.completeKind(); err != nil {
+		return err
 	}
 	if err := onlyKnown("system", o.Systems, allSystems); err != nil {
 		return err
@@ -311,6 +311,16 @@ func (o *options) complete() error {
 	out, err := filepath.Abs(o.out)
 	o.out = out
 	return err
+}
+
+func (o *options) completeKind() error {
+	switch {
+	case o.comparesInit():
+		return o.completeInit()
+	case o.Replicated:
+		return o.completeReplicated()
+	}
+	return nil
 }
 
 func onlyKnown(what string, given, known []string) error {

@@ -98,7 +98,7 @@ func (m *measurement) tableSettings(format, policy string) map[string]*string {
 // fill creates a topic, and returns the id of the last event that was copied.
 func (m *measurement) fill(ctx context.Context, f filling) (event string, err error) {
 	settings := m.tableSettings("json", f.policy)
-	if err := load.CreateTopic(ctx, m.system.Address(), f.topic, queryPartitions, 1, settings); err != nil {
+	if err := m.admin().CreateTopic(ctx, m.system.Address(), f.topic, queryPartitions, 1, settings); err != nil {
 		return "", err
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(m.system.Address()), kgo.DefaultProduceTopic(f.topic))

@@ -111,7 +111,7 @@ func (m *measurement) timeOutage(
 	served := make(chan error, 1)
 	awaitService := func() {
 		produceErr := load.FirstProduce(ctx, m.system.Address(), probe)
-		err := load.AwaitLeaders(ctx, m.system.Address(), topic, int32(m.shape.Partitions))
+		err := m.admin().AwaitLeaders(ctx, m.system.Address(), topic, int32(m.shape.Partitions))
 		took = time.Since(began)
 		served <- errors.Join(produceErr, err)
 	}

@@ -41,6 +41,9 @@ func newRunner(o *options) (*runner, error) {
 		}
 	}
 	r.freePorts = system.NewPorts(o.ports)
+	if o.comparesInit() {
+		return r, r.addInit(r.freePorts)
+	}
 	if o.Replicated {
 		return r, r.addClusters(r.freePorts)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/test/bench/load"
 	"github.com/korvet-io/korvet/test/bench/proc"
 )
 
@@ -134,7 +133,7 @@ func (m *sqlMeasurement) generateTPCH(ctx context.Context, duck *warmDuckDB) (qu
 }
 
 func (m *sqlMeasurement) loadTPCH(ctx context.Context, table string) error {
-	if err := load.CreateTopic(ctx, m.system.Address(), table, 1, 1, m.tableSettings("auto", "delete")); err != nil {
+	if err := m.admin().CreateTopic(ctx, m.system.Address(), table, 1, 1, m.tableSettings("auto", "delete")); err != nil {
 		return err
 	}
 

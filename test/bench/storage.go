@@ -79,13 +79,13 @@ func (m *measurement) withPartitions(
 	for i := 0; i < len(settings); i += 2 {
 		all[settings[i]] = &settings[i+1]
 	}
-	if err := load.CreateTopic(ctx, m.system.Address(), topic, partitions, m.replicas(), all); err != nil {
+	if err := m.admin().CreateTopic(ctx, m.system.Address(), topic, partitions, m.replicas(), all); err != nil {
 		return err
 	}
 	if err := do(topic); err != nil {
 		return err
 	}
-	return load.DeleteTopic(ctx, m.system.Address(), topic)
+	return m.admin().DeleteTopic(ctx, m.system.Address(), topic)
 }
 
 func (m *measurement) client(ctx context.Context, what string, spec load.Spec) (load.Result, error) {

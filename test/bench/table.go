@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/test/bench/load"
 	"github.com/korvet-io/korvet/test/bench/system"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -134,7 +133,7 @@ func (m *measurement) table(ctx context.Context, priming, input eventFile) error
 // primeTable returns the table's state once it has rows.
 func (m *measurement) primeTable(ctx context.Context, lake system.Lake, priming eventFile) (tableState, error) {
 	create := func(topic string, partitions int32, settings map[string]*string) error {
-		return load.CreateTopic(ctx, lake.Address(), topic, partitions, 1, settings)
+		return m.admin().CreateTopic(ctx, lake.Address(), topic, partitions, 1, settings)
 	}
 	if err := lake.StartTable(create, priming.kind.name, int32(m.shape.Partitions)); err != nil {
 		return tableState{}, err

@@ -90,6 +90,7 @@ func judge(s *samples) []target {
 	}
 	j.batch()
 	j.traffic()
+	j.initialized()
 	j.table()
 	j.queries()
 	j.restarts()

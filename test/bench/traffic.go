@@ -103,7 +103,7 @@ func (m *measurement) backlog(ctx context.Context) error {
 		if err := m.system.Cold(ctx); err != nil {
 			return err
 		}
-		if err := load.AwaitLeaders(ctx, m.system.Address(), topic, int32(m.shape.Partitions)); err != nil {
+		if err := m.admin().AwaitLeaders(ctx, m.system.Address(), topic, int32(m.shape.Partitions)); err != nil {
 			return err
 		}
 		return m.readBacklog(ctx, "backlog", topic)

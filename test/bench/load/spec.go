@@ -4,10 +4,7 @@ package load
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"os"
 	"strconv"
 	"time"
 
@@ -18,10 +15,10 @@ import (
 
 // Spec describes one client process's load on a new topic.
 type Spec struct {
+	Access
 	Role         string        `json:"role"` // produce, post, commit, consume, share or tail (a consumer beside producers)
 	Address      string        `json:"address"`
-	Certificate  string        `json:"certificate"` // PEM file to trust; empty without TLS
-	Buffered     int           `json:"buffered"`    // records that a producer may hold; 0: franz-go's default
+	Buffered     int           `json:"buffered"` // records that a producer may hold; 0: franz-go's default
 	Topic        string        `json:"topic"`
 	Partitions   int32         `json:"partitions"`
 	Producers    int           `json:"producers"`
@@ -146,17 +143,7 @@ func (s Spec) key(i int) []byte {
 
 // newClient connects to the spec's broker.
 func (s Spec) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
-	opts = append(opts, kgo.SeedBrokers(s.Address))
-	if s.Certificate != "" {
-		trusted, err := os.ReadFile(s.Certificate)
-		if err != nil {
-			return nil, err
-		}
-		roots := x509.NewCertPool()
-		roots.AppendCertsFromPEM(trusted)
-		opts = append(opts, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
-	}
-	return kgo.NewClient(opts...)
+	return s.NewClient(s.Address, opts...)
 }
 
 func (s Spec) producerOptions() ([]kgo.Opt, error) {

@@ -11,8 +11,10 @@ import (
 
 // CreateTopic creates a topic and waits until every partition has a leader. The broker decides how to treat unknown
 // settings.
-func CreateTopic(ctx context.Context, address, topic string, partitions int32, replicas int16, settings map[string]*string) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MetadataMinAge(10*time.Millisecond))
+func (a Access) CreateTopic(
+	ctx context.Context, address, topic string, partitions int32, replicas int16, settings map[string]*string,
+) error {
+	client, err := a.NewClient(address, kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		return fmt.Errorf("make admin client: %w", err)
 	}
@@ -25,8 +27,8 @@ func CreateTopic(ctx context.Context, address, topic string, partitions int32, r
 }
 
 // AwaitLeaders waits until every partition of a topic has a leader that responds.
-func AwaitLeaders(ctx context.Context, address, topic string, partitions int32) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MetadataMinAge(10*time.Millisecond))
+func (a Access) AwaitLeaders(ctx context.Context, address, topic string, partitions int32) error {
+	client, err := a.NewClient(address, kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		return fmt.Errorf("make admin client: %w", err)
 	}
@@ -49,8 +51,8 @@ func awaitLeaders(ctx context.Context, admin *kadm.Client, topic string, partiti
 }
 
 // DeleteTopic removes a topic, so that its data takes no space in later runs.
-func DeleteTopic(ctx context.Context, address, topic string) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(address))
+func (a Access) DeleteTopic(ctx context.Context, address, topic string) error {
+	client, err := a.NewClient(address)
 	if err != nil {
 		return fmt.Errorf("make admin client: %w", err)
 	}

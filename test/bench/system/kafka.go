@@ -21,6 +21,8 @@ type Kafka struct {
 	Dir    string
 	Port   int // the controller takes the next one
 	TLS    TLS
+	// OnlyTLS is a file from WriteCertificate. With it, clients and brokers use TLS on the usual listener.
+	OnlyTLS string
 	// Replicated selects a cluster of three.
 	Replicated bool
 	pids       []int
@@ -44,6 +46,7 @@ func (k *Kafka) Open(ctx context.Context) error {
 		command = "start-three"
 	}
 	args := append([]string{command, strconv.Itoa(k.Port), k.Dir}, k.TLS.kafkaSettings(k.Port)...)
+	args = append(args, kafkaOnlyTLS(k.OnlyTLS)...)
 	out, err := exec.CommandContext(ctx, k.Script, args...).CombinedOutput()
 	for _, found := range printedPID.FindAllSubmatch(out, k.brokers()) { // also after an error, so that they are stopped
 		pid, _ := strconv.Atoi(string(found[1]))

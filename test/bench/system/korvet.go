@@ -3,6 +3,7 @@ package system
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -52,6 +53,7 @@ func (k *Korvet) Open(ctx context.Context) error {
 func (k *Korvet) start(ctx context.Context) error {
 	args := append([]string{
 		"server",
+		"--config=" + os.DevNull, // not the korvet.yml of the working directory
 		"--korvet.broker.host=127.0.0.1",
 		fmt.Sprintf("--korvet.broker.port=%d", k.Port),
 		"--korvet.http.host=127.0.0.1",
@@ -73,9 +75,13 @@ func (k *Korvet) start(ctx context.Context) error {
 // Log is the file that the broker's output goes to.
 func (k *Korvet) Log() string { return filepath.Join(filepath.Dir(k.Dir), "korvet.log") }
 
-func ready(httpPort int) error {
-	client := http.Client{Timeout: time.Second}
-	resp, err := client.Get("http://" + local(httpPort) + "/readyz")
+func ready(httpPort int) error { return readyAt("http://" + local(httpPort)) }
+
+// readyAt accepts any certificate, since it sends nothing.
+func readyAt(origin string) error {
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+	client := http.Client{Timeout: time.Second, Transport: transport}
+	resp, err := client.Get(origin + "/readyz")
 	if err != nil {
 		return err
 	}

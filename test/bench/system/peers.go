@@ -38,6 +38,7 @@ type Peers struct {
 	Layout   string   // of its topics; empty for the default
 	Previous bool     // Program is the last release
 
+	configs   []string // each machine's settings from korvet init, or none. A single one is a server without peers.
 	brokers   []*process
 	processes map[string]int
 }
@@ -57,7 +58,7 @@ func (p *Peers) Open(ctx context.Context) error {
 }
 
 func (p *Peers) start(ctx context.Context) error {
-	for id := range Machines {
+	for id := range cmp.Or(len(p.configs), Machines) {
 		broker, err := p.startMember(id)
 		if err != nil {
 			return err
@@ -75,7 +76,7 @@ func (p *Peers) startMember(id int) (*process, error) {
 func (p *Peers) awaitMembers(ctx context.Context) error {
 	p.processes = map[string]int{}
 	for id, broker := range p.brokers {
-		if err := broker.await(ctx, func() error { return ready(p.port(id, httpPort)) }); err != nil {
+		if err := broker.await(ctx, func() error { return readyAt(p.scheme() + local(p.port(id, httpPort))) }); err != nil {
 			return err
 		}
 		redis, err := childPID(p.dataDir(id))
@@ -93,18 +94,31 @@ func (p *Peers) arguments(id int) []string {
 	for peer := range Machines {
 		addresses = append(addresses, local(p.port(peer, peerPort)))
 	}
-	arguments := append(machineArguments(p.port(id, kafkaPort), p.dataDir(id)),
-		fmt.Sprint("--korvet.broker.id=", id),
-		"--korvet.peers="+strings.Join(addresses, ","),
-		"--korvet.peer-secret-file="+p.secretFile(),
-	)
+
+	arguments := machineArguments(p.port(id, kafkaPort), p.dataDir(id))
+	if len(p.configs) != 1 {
+		arguments = append(arguments, "--korvet.peers="+strings.Join(addresses, ","))
+	}
+	if p.configs == nil {
+		arguments = append(arguments, fmt.Sprint("--korvet.broker.id=", id), "--korvet.peer-secret-file="+p.secretFile())
+	} else {
+		arguments = append(arguments, "--config="+p.configs[id], "--korvet.postgres.port=0")
+	}
 	return append(arguments, p.Settings...)
+}
+
+func (p *Peers) scheme() string {
+	if p.configs == nil {
+		return "http://"
+	}
+	return "https://"
 }
 
 // machineArguments start a broker with a child Redis on loopback.
 func machineArguments(firstPort int, dataDir string) []string {
 	return []string{
 		"server",
+		"--config=" + os.DevNull, // not the korvet.yml of the working directory
 		"--korvet.broker.host=127.0.0.1",
 		fmt.Sprint("--korvet.broker.port=", firstPort+kafkaPort),
 		"--korvet.http.host=127.0.0.1",
@@ -134,7 +148,7 @@ func childPID(dataDir string) (int, error) {
 }
 
 // URL is the address of a page of the first member's HTTP port.
-func (p *Peers) URL(path string) string { return "http://" + local(p.port(0, httpPort)) + path }
+func (p *Peers) URL(path string) string { return p.scheme() + local(p.port(0, httpPort)) + path }
 
 // Cold implements System.
 func (p *Peers) Cold(ctx context.Context) error { return p.Restart(ctx, func() {}) }

@@ -65,6 +65,18 @@ func (t TLS) kafkaSettings(plainPort int) []string {
 	}
 }
 
+// kafkaOnlyTLS changes the protocol of the listener that is named PLAINTEXT, which suits all brokers of a cluster.
+func kafkaOnlyTLS(certificate string) []string {
+	if certificate == "" {
+		return nil
+	}
+	return []string{
+		"listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT",
+		"ssl.keystore.type=PEM", "ssl.keystore.location=" + certificate,
+		"ssl.truststore.type=PEM", "ssl.truststore.location=" + certificate,
+	}
+}
+
 func (t TLS) korvetSettings() []string {
 	if t.Certificate == "" {
 		return nil

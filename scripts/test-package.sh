@@ -22,7 +22,7 @@ cleanup() {
   wait
   dpkg --purge korvet &>/dev/null
   userdel korvet
-  rm -rf "$work" /var/lib/korvet
+  rm -rf "$work" /var/lib/korvet /etc/korvet
 }
 work=$(mktemp -d)
 trap cleanup EXIT
@@ -34,14 +34,15 @@ free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1
 from_unit() { sed -n "s/^$1=-\?//p" $unit; }
 korvet_as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --init-groups --reset-env /usr/bin/korvet "${@:2}"; }
 
-# start_service runs the unit's command with its user, directory, umask and environment, but without systemd's sandbox.
+# start_service [CURL_OPTION...] runs the unit's command with its user, directory, umask and environment, but without
+# systemd's sandbox.
 start_service() {
   # shellcheck disable=SC2046 # the values have no spaces
   (cd "$(from_unit WorkingDirectory)" && umask "$(from_unit UMask)" &&
     exec setpriv --reuid "$(from_unit User)" --regid "$(from_unit Group)" --init-groups --reset-env --no-new-privs --bounding-set -all \
       env $(grep -v '^#' "$(from_unit EnvironmentFile)") $(from_unit ExecStart)) &>>broker.log &
   service=$!
-  curl -fs --retry 60 --retry-delay 1 --retry-connrefused "$http/readyz" >/dev/null
+  curl -fs --retry 60 --retry-delay 1 --retry-connrefused "$@" "$http/readyz" >/dev/null
 }
 
 stop_service() {
@@ -114,6 +115,23 @@ printf '%s\n' "${ports[@]}" >>/etc/korvet/environment
 expect_record
 dpkg --purge korvet >/dev/null
 rm -r /var/lib/korvet
+
+echo '== korvet init'
+dpkg --install "$deb" >/dev/null
+printf '%s\n' "${ports[@]}" KORVET_BROKER_HOST=127.0.0.1 KORVET_HTTP_HOST=127.0.0.1 KORVET_POSTGRES_PORT=0 >>/etc/korvet/environment
+as_admin() { env -u SUDO_USER -u XDG_CONFIG_HOME HOME="$work/admin" /usr/bin/korvet "$@"; }
+(umask 077 && as_admin init server --host localhost --yes --no-download "--korvet.broker.port=${kafka##*:}") | has 'systemctl enable'
+cmp /etc/korvet/korvet.yml.packaged /usr/share/korvet/korvet.yml
+http=${http/http:/https:} start_service --cacert /etc/korvet/tls/ca.pem
+as_admin topics create orders
+korvet_as korvet doctor | has 'its certificate matches'
+setpriv --reuid korvet --regid korvet --init-groups test ! -r /etc/korvet/admin/ca.key
+setpriv --reuid nobody --regid korvet --clear-groups test ! -r /etc/korvet/tls/broker.key
+(umask 077 && as_admin certificates renew) | has '^Renewed /etc/korvet/tls/broker.pem'
+korvet_as korvet config --config /etc/korvet/korvet.yml | has '/var/lib/korvet/data'
+stop_service
+dpkg --purge korvet &>/dev/null
+rm -r /var/lib/korvet /etc/korvet
 
 echo '== upgrade from the packaging of 0.6.0, whose unedited korvet.yml names a Redis'
 redis=$(free_port)

@@ -1,6 +1,5 @@
 # All settings: /usr/share/doc/korvet/docs/reference/settings.md
-# Set up TLS and users (docs/guides/security.md) before you listen on other addresses.
-# For a replicated cluster, replace these settings with those in docs/guides/installing.md.
+# For a server with TLS and users, or a replicated cluster, run 'sudo korvet init' before the first start.
 korvet:
   broker:
     host: 127.0.0.1

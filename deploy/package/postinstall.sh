@@ -49,4 +49,5 @@ correct_advice
 
 # A running broker is not restarted, so that operators can upgrade a cluster one broker at a time.
 if [ -d "$root/run/systemd/system" ]; then systemctl daemon-reload; fi
-echo 'korvet: review /etc/korvet/korvet.yml, then run: systemctl enable korvet && systemctl restart korvet'
+echo "korvet: run 'korvet init' for a new server, or review /etc/korvet/korvet.yml"
+echo 'korvet: then run: systemctl enable korvet && systemctl restart korvet'

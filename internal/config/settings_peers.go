@@ -150,7 +150,7 @@ func namesOwnRedis(name string) bool {
 func (c *Config) validatePeers(add func(wrong bool, name string, value any, message string)) {
 	p := c.Redis.Peers
 	add(p.Enabled() && p.SecretFile == "", peerSecretName, "",
-		"must be set with "+peersName+": make the file with `openssl rand -hex 32`, and copy it to each machine")
+		"must be set with "+peersName+": let `korvet init cluster` write the settings, or make the file with `openssl rand -hex 32` and copy it to each machine")
 	add(!p.Enabled() && p.SecretFile != "", peersName, "", "must be set with "+peerSecretName)
 	if !c.IsPeer() {
 		return

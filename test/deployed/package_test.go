@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/korvet-io/korvet/internal/util/shellword"
 	"github.com/korvet-io/korvet/test/faults/interrupted"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -67,6 +68,24 @@ func TestANewInstallationSurvivesPowerFailures(t *testing.T) {
 
 	g.run("systemctl stop korvet")
 	g.expect("systemctl show korvet --property Result --value", "success")
+}
+
+// The profile belongs to the person behind sudo, who then needs neither sudo nor the settings.
+func TestKorvetInitSetsUpTheService(t *testing.T) {
+	g := startGuest(t)
+	g.install("korvet.deb")
+	g.run("useradd --create-home ann; korvet duckdb install --from /payload/wheels")
+	g.run("umask 077; SUDO_USER=ann korvet init server --host localhost --yes; systemctl enable --now korvet; sync")
+	asAnn := func(script string) string { return "su - ann -c " + shellword.Quote(script) }
+	g.await(asAnn("korvet topics list"))
+
+	g.run(asAnn(`korvet topics create trips && echo '{"city":"Rome"}' | korvet produce trips`))
+	g.run("korvet certificates renew")
+	g.reboot()
+	g.await(asAnn("korvet topics list"))
+
+	g.expect(asAnn("korvet sql --csv 'SELECT city FROM trips' 2>/dev/null"), "city\nRome")
+	g.run(asAnn("korvet doctor --timeout 1m"))
 }
 
 // restoreFromBackup follows the guide, with the bare environment of cron.

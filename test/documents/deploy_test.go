@@ -12,7 +12,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/test/harness"
 	"github.com/korvet-io/korvet/test/harness/program"
 )
 
@@ -40,15 +39,6 @@ func TestThePackageListensOnLoopback(t *testing.T) {
 	c := mustLoad(t, config.Sources{File: deployDir + "package/korvet.yml"})
 	if c.Broker.Host != "127.0.0.1" || c.HTTP.Host != "127.0.0.1" {
 		t.Errorf("Kafka on %s, HTTP on %s", c.Broker.Host, c.HTTP.Host)
-	}
-}
-
-func TestThePackageTakesTheGuidesSettingsForAMember(t *testing.T) {
-	_, section, _ := strings.Cut(read(t, "../../docs/guides/installing.md"), "### A replicated cluster")
-	c := mustLoad(t, config.Sources{File: tempFile(t, harness.GuideSteps(section)[0])})
-	writable := strings.HasPrefix(c.Redis.DataDir, "/var/lib/korvet/")
-	if !c.IsPeer() || c.Broker.AdvertisedHost != "a" || !writable {
-		t.Errorf("broker at %s of %q, with its data in %s", c.Broker.AdvertisedHost, c.Redis.Peers.List, c.Redis.DataDir)
 	}
 }
 

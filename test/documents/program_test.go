@@ -23,6 +23,7 @@ func (p ports) variables() []string {
 		"KORVET_BROKER_HOST=127.0.0.1", "KORVET_BROKER_PORT=" + p.kafka,
 		"KORVET_HTTP_HOST=127.0.0.1", "KORVET_HTTP_PORT=" + p.http,
 		"KORVET_REDIS_CHILD=true", "KORVET_REDIS_PORT=" + p.redis,
+		"KORVET_POSTGRES_PORT=0",
 	}
 }
 

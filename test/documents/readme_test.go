@@ -3,6 +3,7 @@ package documents
 import (
 	"net"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -90,11 +91,11 @@ func TestGettingStartedGroup(t *testing.T) {
 	}
 }
 
-// The first query of a new topic has its records, with default settings.
+// The first query of a new topic has its records, with the settings of korvet init.
 func TestFirstQueries(t *testing.T) {
-	run := runner(t, startWithDuckDB(t))
-	trips := regexp.MustCompile("(?s)```sh\n(bin/korvet topics create trips .*?)```").FindStringSubmatch(read(t, readme))
-	visits := regexp.MustCompile("(?s)```sh\n(korvet topics create visits .*?)```\n\n```\n(.*?)```").FindStringSubmatch(read(t, gettingStarted))
+	run := runner(t, startWithDuckDB(t, laptopSettings(t)...))
+	trips := regexp.MustCompile("(?s)```sh\n(printf [^\n]* produce trips\n.*?)```").FindStringSubmatch(read(t, readme))
+	visits := regexp.MustCompile("(?s)```sh\n(printf [^\n]* produce visits\n.*?)```\n\n```\n(.*?)```").FindStringSubmatch(read(t, gettingStarted))
 	if trips == nil || visits == nil {
 		t.Fatal("a page has no table")
 	}
@@ -116,6 +117,14 @@ func TestLoadingAFile(t *testing.T) {
 		t.Fatal("the page has no example with its output")
 	}
 	checkOutputs(t, run, []typed{{"cd " + t.TempDir() + "\n" + blocks[1], blocks[2]}})
+}
+
+// laptopSettings returns the arguments that give a broker of the harness the settings of the manual's first step. The
+// harness's own flags override its addresses and its Redis.
+func laptopSettings(t *testing.T) []string {
+	dir := t.TempDir()
+	harness.Command(t, "init", "laptop", "--no-download", "--dir", dir, "--korvet.postgres.port=0")
+	return []string{"--config", filepath.Join(dir, "korvet.yml")}
 }
 
 // korvetAt is the shell command that runs korvet against a broker.

@@ -85,13 +85,13 @@ func TestARecipeTellsRecordTypesApart(t *testing.T) {
 }
 
 // startWithDuckDB starts a broker with default settings, and puts DuckDB on the PATH.
-func startWithDuckDB(t *testing.T) *harness.Broker {
+func startWithDuckDB(t *testing.T, settings ...string) *harness.Broker {
 	for _, variable := range harness.DuckDB(t) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)
 	}
 	dir := t.TempDir()
 	t.Setenv("KORVET_REDIS_DATA_DIR", dir)
-	args := []string{"--korvet.sql.duckdb-dir=" + harness.InstalledDuckDB(t)}
+	args := append(settings, "--korvet.sql.duckdb-dir="+harness.InstalledDuckDB(t))
 	return harness.Start(t, harness.Options{Own: true, DataDir: dir, Args: args})
 }

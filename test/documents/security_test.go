@@ -1,44 +1,55 @@
 package documents
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
+	"crypto/tls"
+	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/harness/program"
 )
+
+const securityGuide = "../../docs/guides/security.md"
 
 func TestSecurityGuide(t *testing.T) {
 	t.Parallel()
-	followSecurityGuide(t, redistest.Start(t).Addr())
-}
+	m := newGuideMachine(t)
+	page := strings.NewReplacer(":8080", ":"+m.http, "--yes", "--yes --korvet.broker.port="+m.kafka).Replace(read(t, securityGuide))
+	steps := harness.GuideSteps(page)
 
-// followSecurityGuide runs the guide's commands, which start and stop their own broker.
-func followSecurityGuide(t *testing.T, redisAddr string) {
-	script, want := "trap 'kill $!; wait; cat korvet.log >&2' EXIT\n", ""
-	for _, block := range regexp.MustCompile("(?s)```(sh|text)\n(.*?)```").FindAllStringSubmatch(read(t, "../../docs/guides/security.md"), -1) {
-		if block[1] == "sh" {
-			script += block[2]
-		} else {
-			want = block[2]
-		}
+	setUp, start, _ := strings.Cut(steps.Next(t, "korvet init server"), "\n")
+	m.run(t, setUp)
+	m.start(t, "korvet server")
+	_, await, _ := strings.Cut(start, "\n")
+	m.run(t, await)
+
+	m.run(t, steps.Next(t, "create-app"))
+	want := regexp.MustCompile("(?s)```text\n(.*?)```").FindStringSubmatch(page)[1]
+	if got := m.run(t, steps.Next(t, "korvet produce")); !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%s\nwhich should end with\n%s", got, want)
 	}
-	kafkaPort, httpPort := strconv.Itoa(redistest.FreePort(t)), strconv.Itoa(redistest.FreePort(t))
-	script = strings.NewReplacer("localhost:6379", redisAddr, ":9092", ":"+kafkaPort, ":8080", ":"+httpPort).Replace(script)
-	cmd := exec.Command("bash", "-euo", "pipefail", "-c", script)
-	var stderr strings.Builder
-	cmd.Dir, cmd.Stderr = t.TempDir(), &stderr
-	if err := os.Symlink(harness.Binary(t), filepath.Join(cmd.Dir, "korvet")); err != nil {
+
+	before, err := m.certificateSerial()
+	if err != nil {
 		t.Fatal(err)
 	}
-	cmd.Env = append(os.Environ(), "PATH="+cmd.Dir+":"+os.Getenv("PATH"),
-		"KORVET_BROKER_HOST=127.0.0.1", "KORVET_BROKER_PORT="+kafkaPort, "KORVET_HTTP_HOST=127.0.0.1", "KORVET_HTTP_PORT="+httpPort)
-	if out, err := cmd.Output(); err != nil || want == "" || !strings.HasSuffix(string(out), want) {
-		t.Errorf("%v: got\n%s\nwhich should end with\n%s\n%s", err, out, want, &stderr)
+	m.run(t, steps.Next(t, "certificates renew"))
+	program.Await(t, func() error {
+		if serial, err := m.certificateSerial(); err != nil || serial == before {
+			return fmt.Errorf("the broker has no new certificate (%v)", err)
+		}
+		return nil
+	})
+	m.run(t, "korvet topics list --command-config shop/java.properties")
+}
+
+func (m *guideMachine) certificateSerial() (string, error) {
+	conn, err := tls.Dial("tcp", "127.0.0.1:"+m.kafka, &tls.Config{InsecureSkipVerify: true})
+	if err != nil {
+		return "", err
 	}
+	defer conn.Close()
+	return conn.ConnectionState().PeerCertificates[0].SerialNumber.String(), nil
 }

@@ -29,6 +29,8 @@ type Job struct {
 	Key func(i int) []byte
 	// Options are further options of the producer.
 	Options []kgo.Opt
+	// Login has the options with which all clients log in.
+	Login []kgo.Opt
 	// Dial, if set, opens the connections of all clients.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// StallLimit, if set, replaces stallLimit. It is for a broker in an emulator.
@@ -69,6 +71,7 @@ func (p *Progress) add(r *kgo.Record) {
 
 func (j *Job) client(t testing.TB, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
+	options = append(options, j.Login...)
 	if j.Dial != nil {
 		options = append(options, kgo.Dialer(j.Dial))
 	}

@@ -52,30 +52,37 @@ func TestOneMachineGrowsToThreeUnderTraffic(t *testing.T) {
 		job.Produce(t, 1<<20)
 		job.Verify(t)
 	}
+	g.laptop.run(t, "korvet profile set a -b a:9092,b:9092,c:9092")
 	g.laptop.checkTable(t, traffic)
 }
 
 func (g *growth) startAlone(t *testing.T) {
-	for _, m := range g.servers() {
-		m.env = append(m.env, smallRedis)
-	}
+	g.leaveRedisToInit()
 	steps := section(t, growingGuide, "One machine")
-	g.stopBroker = g.a.start(t, steps.Next(t, "korvet server"))
+	setUp, server, _ := strings.Cut(steps.Next(t, "korvet init server"), "\n")
+	g.a.run(t, setUp)
+	g.useAdmin(t, "admin")
+	g.stopBroker = g.a.start(t, server)
 	g.a.awaitReady(t)
 	g.a.run(t, steps.Next(t, "korvet produce"))
 
 	steps = section(t, growingGuide, "Queries from other machines")
-	g.query = steps.Next(t, "korvet sql")
+	g.a.copyTo(t, g.laptop, "analyst/java.properties")
+	g.a.copyTo(t, g.laptop, "tls/ca.pem")
+	saveProfile, query, _ := strings.Cut(steps.Next(t, "korvet sql"), "\n")
+	g.laptop.run(t, saveProfile)
+	g.query = query
 }
 
 func (g *growth) admin(t *testing.T) *kadm.Client {
-	admin, err := kadm.NewOptClient(kgo.SeedBrokers("a:9092"), kgo.Dialer(g.dial))
+	admin, err := kadm.NewOptClient(append(g.login, kgo.SeedBrokers("a:9092"), kgo.Dialer(g.dial))...)
 	must(t, err)
 	t.Cleanup(admin.Close)
 	return admin
 }
 
-const yearsTable = "http://a:8080/iceberg/v1/namespaces/korvet/tables/years"
+// yearsTable is the arguments with which curl reaches that table as the administrator.
+const yearsTable = `--cacert tls/ca.pem -u "admin:$(cat admin/password)" ` + "https://a:8080/iceberg/v1/namespaces/korvet/tables/years"
 
 // writeState leaves an overflowed topic, a commit, a schema, and a table with history and a tag.
 func (g *growth) writeState(t *testing.T) {
@@ -86,7 +93,8 @@ func (g *growth) writeState(t *testing.T) {
 		seq -f '{"n":%g}' 100 | korvet produce years --subject years-value`)
 
 	g.overflowed = g.newJob("events", g.a)
-	g.overflowed.Create(t)
+	g.overflowed.Create(t, "remote.storage.enable=false", "remote.storage.iceberg.value.format=raw")
+	g.a.run(t, "korvet topics alter events --delete-config remote.storage.enable") // It may overflow now.
 	g.overflowed.Produce(t, 2*redisMemory)
 
 	var offsets kadm.Offsets
@@ -155,15 +163,10 @@ func keepProducing(t *testing.T, job *harness.Job) (stop func()) {
 	return stop
 }
 
-func bucketSettings(t *testing.T) string {
-	steps := section(t, storeGuide, "The cluster")
-	return steps.Next(t, "s3://lake")
-}
-
 func (g *growth) moveToBucket(t *testing.T) {
 	steps := section(t, growingGuide, "Tables in a bucket")
 	g.setUpStore(t)
-	g.a.write(t, "bucket.yml", bucketSettings(t))
+	g.a.run(t, steps.Next(t, "> bucket.yml"))
 	t.Log(g.a.run(t, steps.Next(t, "tables move")))
 
 	finish := g.a.shell(steps.Next(t, "--finish"))
@@ -189,12 +192,13 @@ func (g *growth) moveToBucket(t *testing.T) {
 
 func (g *growth) addMachines(t *testing.T) {
 	steps := section(t, growingGuide, "Three machines")
-	g.a.run(t, steps.Next(t, "> secret"))
-	g.distribute(t, "secret")
+	g.a.run(t, steps.Next(t, "> secrets/"))
+	g.distribute(t, "secrets")
+	g.distribute(t, "tls")
 
 	server := steps.Next(t, "korvet server")
 	for _, m := range []*machine{g.b, g.c} {
-		m.write(t, "korvet.yml", m.adapt(bucketSettings(t)))
+		m.write(t, "korvet.yml", m.adapt(g.a.run(t, "cat korvet.yml")))
 		m.start(t, m.adapt(server))
 	}
 	g.stopBroker()

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -56,25 +57,43 @@ func (m *machine) adapt(step string) string {
 	return strings.NewReplacer("broker.id=0", fmt.Sprint("broker.id=", m.id), "//a:3900", own, own, "//a:3900").Replace(step)
 }
 
-// setUpCluster follows the guide's section "The cluster", with a small Redis. It returns the command of a's broker.
-func (s *site) setUpCluster(t *testing.T) (server string) {
+// setUpCluster follows the guide's section "The cluster", with a small Redis. That takes two commands on each machine.
+// The laptop gets the login of a user who may read everything. It returns the commands of b.
+func (s *site) setUpCluster(t *testing.T) (onB string) {
 	t.Helper()
 	steps := section(t, storeGuide, "The cluster")
+	s.leaveRedisToInit()
 
-	settings := steps.Next(t, "s3://lake")
-	s.a.run(t, steps.Next(t, "> secret"))
-	s.distribute(t, "secret")
+	s.a.run(t, steps.Next(t, "korvet init cluster"))
+	s.a.start(t, steps.Next(t, "korvet server"))
+	onB = steps.Next(t, "--from b")
+	s.b.join(t, onB)
+	s.c.join(t, onB)
 
-	server = steps.Next(t, "korvet server")
-	for _, m := range s.servers() {
-		m.env = append(m.env, smallRedis)
-		m.write(t, "korvet.yml", m.adapt(settings))
-		m.start(t, m.adapt(server))
-	}
+	s.useAdmin(t, "cluster/admin")
 	for _, m := range s.servers() {
 		m.awaitReady(t)
 	}
-	return server
+
+	s.a.run(t, "korvet users create-app analyst --read '*' --dir analyst")
+	s.a.copyTo(t, s.laptop, "analyst/java.properties")
+	s.a.copyTo(t, s.laptop, "cluster/admin/ca.pem")
+	s.laptop.run(t, "korvet profile create a --command-config java.properties --tls-ca-file ca.pem")
+	return onB
+}
+
+// leaveRedisToInit removes the variables that choose a Redis, and makes it small.
+func (s *site) leaveRedisToInit() {
+	for _, m := range append(s.servers(), s.laptop) {
+		m.env = slices.DeleteFunc(m.env, func(v string) bool { return strings.HasPrefix(v, "KORVET_REDIS_") })
+		m.env = append(m.env, smallRedis)
+	}
+}
+
+// join copies a machine's folder to it, and runs the commands that the guide has for b.
+func (m *machine) join(t *testing.T, onB string) {
+	m.site.a.copyTo(t, m, "cluster/"+m.name)
+	m.start(t, strings.Replace(onB, "--from b", "--from "+m.name, 1))
 }
 
 // primary returns the server whose Redis is the primary.
@@ -103,13 +122,13 @@ func TestThreeMachinesOutgrowRedisAndSurviveTheLossOfOne(t *testing.T) {
 	s.setUpCluster(t)
 
 	steps := section(t, storeGuide, "A topic with a table")
-	out := s.laptop.run(t, steps.Next(t, "korvet sql"))
+	out := s.a.run(t, steps.Next(t, "korvet sql"))
 	if !strings.Contains(out, "Rome") || !strings.Contains(out, "12.5") {
 		t.Errorf("the guide's query returned %s", out)
 	}
 
 	job := s.newJob("events", s.servers()...)
-	s.a.run(t, "korvet topics create events --table json --partitions 6")
+	s.a.run(t, "korvet topics create events --partitions 6")
 	before := job.Produce(t, 7*redisMemory)
 
 	// The power fails while records, uploads and commits are under way. What follows does not fit in Redis either.
@@ -134,20 +153,20 @@ func TestThreeMachinesOutgrowRedisAndSurviveTheLossOfOne(t *testing.T) {
 func TestAReplacedMachineLetsAnotherOneFail(t *testing.T) {
 	s := newSite(t)
 	s.setUpStore(t)
-	server := s.setUpCluster(t)
+	onB := s.setUpCluster(t)
 	job := s.newJob("events", s.servers()...)
 	s.a.run(t, "korvet topics create events --table json --partitions 6")
 	job.Produce(t, redisMemory)
 
 	powerOn := s.c.powerOff()
-	s.c.run(t, "rm -r garage .local")
+	s.c.run(t, "rm -r garage data korvet.yml tls secrets c")
 	powerOn()
 
 	steps := section(t, storeGuide, "When a machine fails")
 	s.c.startGarage(t)
 	s.a.run(t, steps.Next(t, "--replace"))
 	s.c.run(t, steps.Next(t, "until"))
-	s.c.start(t, s.c.adapt(server))
+	s.c.join(t, onB)
 	s.c.awaitReady(t)
 	s.c.await(t, "garage -c store/garage.toml layout history | tee /dev/stderr | grep 'stable state'")
 	s.c.await(t, "garage -c store/garage.toml stats | tee /dev/stderr | grep -E 'resync queue length: +0$'")

@@ -30,6 +30,7 @@ func eventsJob(topic string) *harness.Job {
 func (s *site) newJob(topic string, brokers ...*machine) *harness.Job {
 	job := eventsJob(topic)
 	job.Dial = s.dial
+	job.Login = s.login
 	for _, m := range brokers {
 		job.Seeds = append(job.Seeds, m.name+":9092")
 	}

@@ -2,6 +2,8 @@ package stores
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"os"
@@ -11,6 +13,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -26,6 +31,10 @@ type site struct {
 	bin     string // the first folder in every machine's PATH
 
 	garageServer string // the guide's command, after setUpStore
+
+	// These are set by useAdmin.
+	trust *x509.CertPool
+	login []kgo.Opt
 }
 
 // machine is a network namespace with a home directory. It sees no other machine's.
@@ -85,6 +94,7 @@ func (s *site) newMachine(t *testing.T, id int, home string) *machine {
 	m := &machine{site: s, id: id, name: filepath.Base(home), home: home, env: []string{
 		"PATH=" + s.bin + ":" + os.Getenv("PATH"), "AWS_EC2_METADATA_DISABLED=true", "RUST_LOG=warn", "NO_COLOR=1",
 		"KORVET_BROKER_PORT=9092", "KORVET_HTTP_PORT=8080", "KORVET_REDIS_CHILD=true", "KORVET_REDIS_PORT=6379",
+		"KORVET_SQL_DUCKDB_DIR=" + harness.InstalledDuckDB(t),
 	}}
 	must(t, os.Mkdir(home, 0o700))
 	s.addScript(t, "login-"+m.name, fmt.Sprintf(login, home, strings.Join(s.network.Launcher(id), " "), s.hostsFile()))
@@ -118,11 +128,26 @@ func (s *site) dial(ctx context.Context, network, address string) (net.Conn, err
 	host, port, _ := strings.Cut(address, ":")
 	for _, m := range s.servers() {
 		ip := s.network.Host(m.id)
-		if host == m.name || host == ip {
-			return harness.DialRetriably(ctx, network, net.JoinHostPort(ip, port))
+		if host != m.name && host != ip {
+			continue
 		}
+
+		conn, err := harness.DialRetriably(ctx, network, net.JoinHostPort(ip, port))
+		if err != nil || s.trust == nil {
+			return conn, err
+		}
+		return tls.Client(conn, &tls.Config{RootCAs: s.trust, ServerName: m.name}), nil
 	}
 	return nil, fmt.Errorf("%s is not on one of the test's servers", address)
+}
+
+// useAdmin makes the test's own clients log in as the administrator, whose folder korvet init has made on a.
+func (s *site) useAdmin(t *testing.T, folder string) {
+	t.Helper()
+	s.trust = x509.NewCertPool()
+	s.trust.AppendCertsFromPEM([]byte(s.a.run(t, "cat "+folder+"/ca.pem")))
+	admin := scram.Auth{User: "admin", Pass: strings.TrimSpace(s.a.run(t, "cat "+folder+"/password"))}
+	s.login = []kgo.Opt{kgo.SASL(admin.AsSha256Mechanism())}
 }
 
 func (m *machine) shell(script string) *exec.Cmd {
@@ -169,7 +194,11 @@ func (m *machine) await(t *testing.T, script string) {
 // awaitReady waits for the machine's broker.
 func (m *machine) awaitReady(t *testing.T) {
 	t.Helper()
-	m.await(t, "curl -sS --fail-with-body http://localhost:8080/readyz")
+	url := "http://localhost:8080/readyz"
+	if m.site.trust != nil {
+		url = "--insecure https://localhost:8080/readyz"
+	}
+	m.await(t, "curl -sS --fail-with-body "+url)
 }
 
 // start runs a script whose last line is a server. stop sends it SIGTERM and waits. A failed test shows its log's end.

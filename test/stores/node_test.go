@@ -53,7 +53,7 @@ func outliveGarage(t *testing.T, fault func(*site)) {
 	s.a.await(t, "korvet doctor | tee /dev/stderr | grep 'this endpoint fails'")
 
 	// As in the recipe for an erasure, the key comes from korvet.yml.
-	deleted := s.a.run(t, "korvet sql --csv 'DELETE FROM korvet.events WHERE n = 7; "+
+	deleted := s.a.run(t, "cd cluster/a; korvet sql --csv 'DELETE FROM korvet.events WHERE n = 7; "+
 		"SELECT count(*) AS kept FROM korvet.events WHERE n IN (7, 8)'")
 	if !strings.HasSuffix(deleted, "kept\n1\n") {
 		t.Errorf("after the DELETE: %s", deleted)

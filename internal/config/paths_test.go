@@ -84,3 +84,18 @@ func TestDataUnderALiteralPathIsStillFound(t *testing.T) {
 		t.Errorf("data in %q, tables in %q, warnings: %s", c.Redis.DataDir, c.Storage.Remote.Path, warnings)
 	}
 }
+
+func TestOnlyAFileThatAsksHasPathsRelativeToItself(t *testing.T) {
+	dir := t.TempDir()
+	for relative, want := range map[string]string{"true": dir + "/data", "false": "data"} {
+		text := "korvet:\n  redis.data-dir: data\n  sql.spill-dir: /spill\n  relative-to-file: " + relative
+		if err := os.WriteFile(dir+"/korvet.yml", []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		c, _, err := Load(Sources{File: dir + "/korvet.yml", Flags: []string{"--korvet.sql.duckdb-dir=duckdb"}})
+		if err != nil || c.Redis.DataDir != want || c.SQL.SpillDir != "/spill" || c.SQL.DuckDBDir != "duckdb" {
+			t.Errorf("with %s: %v, %+v", relative, err, c)
+		}
+	}
+}

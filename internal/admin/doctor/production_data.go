@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -74,12 +75,18 @@ func (l *checklist) objectStore(_ context.Context, c Check) []Finding {
 	return []Finding{c.Pass("the tables and the recovery file are in " + remote.Path)}
 }
 
-func (l *checklist) recoveryKey(_ context.Context, c Check) []Finding {
-	if l.Storage.Remote.RecoveryFile.Key == "" {
-		return []Finding{c.Fail("the users would be lost with Redis",
-			"set korvet.storage.remote.recovery-file.encryption-key on every broker and worker")}
+func (l *checklist) recoveryKey(ctx context.Context, c Check) []Finding {
+	if l.Storage.Remote.RecoveryFile.Key != "" {
+		return []Finding{c.Pass("the key is set; keep a copy of it outside Redis and the store")}
 	}
-	return []Finding{c.Pass("the key is set; keep a copy of it outside Redis and the store")}
+
+	// A cluster whose clients log in with tokens, tickets or certificates may never have a user.
+	const fix = "set korvet.storage.remote.recovery-file.encryption-key on every broker and worker"
+	users, err := backend.NewUserStore(l.client, l.Config, slog.New(slog.DiscardHandler)).List(ctx)
+	if err == nil && len(users) == 0 {
+		return []Finding{c.Warn("there are no users yet, and later ones would be lost with Redis", fix)}
+	}
+	return []Finding{c.Fail("the users would be lost with Redis", fix)}
 }
 
 // retention finds the topics that will lose records although nobody has chosen that.
@@ -115,12 +122,11 @@ func (l *checklist) memoryLimit(_ context.Context, c Check) []Finding {
 }
 
 func (l *checklist) layout(_ context.Context, c Check) []Finding {
-	const unless = ", unless programs read the records straight from Redis"
-	var findings []Finding
 	if l.Storage.Layout == record.RecordLayout.String() {
-		findings = append(findings, c.Warn("new topics get the slower record layout", "set korvet.storage.layout=batch"+unless))
+		return []Finding{c.Warn("new topics get the slower record layout",
+			"set korvet.storage.layout=batch, unless programs read the records straight from Redis")}
 	}
-	return c.orPass(findings, "new topics get the "+l.Storage.Layout+" layout")
+	return []Finding{c.Pass("new topics get the " + l.Storage.Layout + " layout")}
 }
 
 func (l *checklist) autoCreation(_ context.Context, c Check) []Finding {

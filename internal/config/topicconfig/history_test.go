@@ -161,3 +161,34 @@ func TestAProtectedTopicCannotBeginToDropValues(t *testing.T) {
 		t.Errorf("a topic that already drops values: %v", err)
 	}
 }
+
+func TestAPatternsTableRetentionIsStoredWithTopicsThatCanHaveIt(t *testing.T) {
+	const year = "31536000000"
+	s := schema(t, Options{RemoteStorage: true, Patterns: []Pattern{{Name: "*", Configs: tieredWith(TableRetention, year)}}})
+	for want, cases := range map[string][]map[string]string{
+		year: {{}, {retentionMs: year}},
+		"-1": {{TableRetention: "-1"}},
+		"": {
+			{cleanupPolicy: "compact"}, {retentionMs: "-1"}, {retentionMs: year + "0"}, {remoteStorageEnable: "false"},
+			{MirrorEnable: "true"},
+		},
+	} {
+		for _, given := range cases {
+			own, err := s.Create("t", given)
+			if err != nil || own[TableRetention] != want {
+				t.Errorf("%v: got %v (%v), want %q", given, own, err, want)
+			}
+		}
+	}
+
+	// A tool that replaces all settings does not know of this one, and another process may lack the pattern.
+	created, _ := s.Create("t", nil)
+	other := schema(t, Options{RemoteStorage: true})
+	altered, err := other.Alter("t", created, map[string]string{retentionMs: "3600000"})
+	if e := other.Effective("t", altered); err != nil || !e.KeepsHistory || fmt.Sprint(e.TableRetentionMs) != year {
+		t.Errorf("after a change: %v (%v)", altered, err)
+	}
+	if s.Effective("older", tieredWith()).KeepsHistory {
+		t.Error("an existing topic has inherited the retention")
+	}
+}

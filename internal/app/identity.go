@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"net/http"
+	"strconv"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/config/location"
@@ -25,10 +26,13 @@ func (p *parts) identity() endpoint.Identity {
 	return identity
 }
 
-// identify adds a broker's identity to a response of /readyz.
+// identify adds a broker's identity to a response of /readyz. Until it has reached Redis, it knows only its port.
 func (h health) identify(header http.Header) {
-	if p := h.current(); p != nil && p.kafka != nil {
+	switch p := h.current(); {
+	case p != nil && p.kafka != nil:
 		p.identity().SetHeaders(header)
+	case h.cfg.Broker.Enabled:
+		header.Set(endpoint.PortsHeader, strconv.Itoa(h.cfg.Broker.AdvertisedPort))
 	}
 }
 

@@ -6,9 +6,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/spf13/pflag"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
@@ -76,6 +81,31 @@ func TestReportsFollowTheCallersACLs(t *testing.T) {
 		if strings.Contains(out, "salaries") {
 			t.Errorf("%s names a topic that ACLs hide:\n%s", line, out)
 		}
+	}
+
+	expectChangesDenied(t, ann)
+}
+
+// expectChangesDenied sends the requests for changes, which the commands do not get to without the ACLs.
+func expectChangesDenied(t *testing.T, login string) {
+	var f connectionFlags
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.define(flags)
+	if err := flags.Parse(strings.Fields(login)); err != nil {
+		t.Fatal(err)
+	}
+	(&env{err: io.Discard}).resolveConnections(flags)
+	client, err := f.connect(t.Context(), "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+
+	if err := kafkaadmin.ChangeRewrite(t.Context(), client, "trips", false, new(any)); !kafkaadmin.IsDenied(err) {
+		t.Errorf("a rewrite without ALTER on the topic: %v", err)
+	}
+	if err := kafkaadmin.Upgrade(t.Context(), client, metadata.NewestFormat, time.Minute); !kafkaadmin.IsDenied(err) {
+		t.Errorf("an upgrade without ALTER on the cluster: %v", err)
 	}
 }
 

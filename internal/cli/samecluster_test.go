@@ -97,7 +97,11 @@ func TestACommandDoesNotMixTheAddressesOfTwoClusters(t *testing.T) {
 		{line: "BROKERS=$named upgrade", failure: other},
 		{line: "BROKERS=$named tables erase t", failure: other},
 		{line: "HTTP=$namedHTTP cluster acknowledge-losses", failure: other},
-		{line: "BROKERS=$named cluster info", warning: other},
+		{line: "BROKERS=$named tables rewrite t", failure: other},
+		{line: "BROKERS=$usual upgrade -b $named"},
+		{line: "BROKERS=$named cluster info"},
+		{line: "HTTP=$namedHTTP cluster info", warning: other},
+		{line: "BROKERS=$down cluster info", warning: unknown},
 
 		{line: "$profiles profile create p -b $named --schema-registry $namedHTTP"},
 		{line: "$profiles sql DELETE"},

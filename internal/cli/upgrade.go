@@ -81,7 +81,9 @@ func (f *upgradeFlags) ask(ctx context.Context, e *env, client *kgo.Client) (dir
 
 	f.broker.announce(e)
 	result.DryRun = false
-	return result, kafkaadmin.Upgrade(ctx, client, result.To, f.timeout)
+	deadline, _ := ctx.Deadline()
+	limit := time.Until(deadline) * 9 / 10 // The broker must give up first, to say whether the format was raised.
+	return result, kafkaadmin.Upgrade(ctx, client, result.To, limit)
 }
 
 func (f *upgradeFlags) direct(ctx context.Context, e *env, c *config.Config) (direct.Upgraded, error) {

@@ -182,6 +182,7 @@ func TestAnOperatorFollowsAnOutageAndEndsIt(t *testing.T) {
 	const minority = "1 of 3 members respond, and 2 must"
 	elsewhere.await("cluster info", 1, address(first)+" unreachable", address(survivor)+" waiting", minority)
 	requireFittingAdvice(t, o.expect("doctor", 1, minority, "1 error"))
+	requireFittingAdvice(t, operator{t, []string{"-b", survivor.Addr}}.expect("doctor --timeout 3s", 1, minority))
 	awaitPage(t, survivor, "/metrics", "korvet_peers_primary_up 0", "korvet_peers_tolerated_failures 0", role(first, "unreachable"))
 	awaitPage(t, survivor, "/", `id="stopped"`, minority)
 	must(t, contains(fmt.Sprint(readNatively(t, proxy)), "the cluster has no usable primary"))
@@ -244,6 +245,13 @@ func TestCommandsWorkOnAnyMachine(t *testing.T) {
 		requireFittingAdvice(t, o.await("redis check", 0, "2 connected, and korvet expects 2"))
 		requireFittingAdvice(t, o.await("doctor", 0, "maxmemory differs", p.Addresses[2]+" has 256 MiB"))
 	}
+
+	asking := operator{t, []string{"-b", follower.Addr}}
+	asking.await("tables verify events", 0, "3 rows")
+	asking.expect("tables rewrite events --no-wait", 0, "will rewrite 1 file")
+	asking.expect("topics stats events --json", 0, "redis_bytes")
+	asking.expect("upgrade", 0, "is already")
+	requireFittingAdvice(t, asking.await("doctor", 0, "maxmemory differs", "disk: "+follower.DataDir))
 
 	otherSecret := filepath.Join(t.TempDir(), "secret")
 	must(t, os.WriteFile(otherSecret, []byte("the secret of another cluster"), 0o600))

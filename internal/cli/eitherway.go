@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -44,6 +45,9 @@ func (w eitherWay[T]) run(ctx context.Context, e *env) (result T, _ error) {
 		return w.askBroker(ctx)
 	}
 	if w.broker.named && !w.settings.given(e) {
+		if err := w.checkUnambiguous(*e); err != nil {
+			return result, err
+		}
 		return w.askOrFallBack(ctx, e)
 	}
 
@@ -64,6 +68,24 @@ func (w eitherWay[T]) run(ctx context.Context, e *env) (result T, _ error) {
 		e.warn(err.Error())
 	}
 	return w.direct(c)
+}
+
+// checkUnambiguous refuses a change if a settings file that was found leads to another running cluster than the broker
+// of a variable or the current profile. The user may mean either.
+func (w eitherWay[T]) checkUnambiguous(quiet env) error {
+	quiet.err = io.Discard // The command may never use these settings.
+	if !w.changes || w.settings.usesDefaults(&quiet) {
+		return nil
+	}
+	c, err := w.settings.loadUnchecked(&quiet)
+	if err != nil || datadir.FindsNothing(c) {
+		return nil
+	}
+
+	if err := w.settings.checkRedis(&quiet, c, w.broker); err != nil {
+		return fmt.Errorf("%w; or name the broker with --bootstrap-server or --profile", err)
+	}
+	return nil
 }
 
 // askOrFallBack uses this machine's installation if the broker of a variable or the current profile cannot do the work,

@@ -124,7 +124,8 @@ func (f *initFlags) declinesStore() bool { return strings.EqualFold(units.Trim(f
 // settings returns those that the flags stand for, followed by the --korvet.* flags.
 func (f *initFlags) settings(e *env) (settings []setup.Setting, _ error) {
 	add := func(name, value string) {
-		if value = units.Trim(value); value != "" {
+		value = units.Trim(value)
+		if value != "" {
 			settings = append(settings, setup.Setting{Name: name, Value: value})
 		}
 	}

@@ -31,7 +31,7 @@ func (p *parts) openAccess() {
 	}
 	opt := acl.Options{
 		Hash: hash(aclsSuffix), AllowIfNoACL: c.AllowIfNoACL, MaxAge: p.store.Cluster.HashAge,
-		Denied: p.metrics.Access.Denied,
+		Denied: p.metrics.Access.Denied, Audit: p.audit,
 	}
 	for _, name := range c.SuperUserNames() {
 		opt.SuperUsers = append(opt.SuperUsers, security.User(name))

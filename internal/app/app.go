@@ -78,6 +78,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		}
 		b.ports.close()
 		b.stopRedis()
+		b.audit.Close()
 		_ = b.yielder.Close()
 		return nil, err
 	}
@@ -103,6 +104,9 @@ func (b *Broker) open(ctx context.Context) error {
 		return err
 	}
 	b.metrics = newMetrics(b.process, b.current)
+	if err := b.openAudit(); err != nil {
+		return err
+	}
 	var err error
 	b.auth, err = newAuthentication(b.process)
 	if err != nil {
@@ -202,6 +206,7 @@ func (b *Broker) Stop() {
 			p.close()
 		}
 		b.stopRedis()
+		b.audit.Close()
 		_ = b.yielder.Close()
 	})
 }

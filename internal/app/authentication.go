@@ -8,16 +8,17 @@ import (
 	"log"
 	"log/slog"
 	"net"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/mapping"
+	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/security/oauth"
 	"github.com/korvet-io/korvet/internal/security/sasl"
 	"github.com/korvet-io/korvet/internal/security/tlsconfig"
@@ -39,7 +40,7 @@ type authentication struct {
 func newAuthentication(p *process) (*authentication, error) {
 	a := &authentication{process: p}
 	log := a.log.With(componentKey, "server")
-	a.logins = &loginRecorder{log: log, metrics: a.metrics.Logins, limit: rate.NewLimiter(loginLogRate, loginLogBurst)}
+	a.logins = &loginRecorder{log: log, metrics: a.metrics.Logins, audit: a.audit}
 
 	var err error
 	a.subjects, err = mapping.ParseSubjectRules(a.cfg.Login.SubjectRules)
@@ -137,18 +138,11 @@ func (a *authentication) httpAuth(addr *net.TCPAddr) *web.Auth {
 	}
 }
 
-// Any client can cause failed logins, so their log lines are rate-limited.
-const (
-	loginLogRate  = 10 // per second
-	loginLogBurst = 100
-)
-
 // loginRecorder counts and logs logins.
 type loginRecorder struct {
-	log        *slog.Logger
-	metrics    *metrics.Logins
-	limit      *rate.Limiter
-	suppressed atomic.Int64
+	log     *slog.Logger
+	metrics *metrics.Logins
+	audit   *audit.Log // It also limits the rate of the lines in log, since any client can cause failed logins.
 }
 
 func (r *loginRecorder) record(a security.Attempt) {
@@ -159,20 +153,41 @@ func (r *loginRecorder) record(a security.Attempt) {
 		r.log.Debug("authenticated", append(attrs, "user", a.Principal.Name())...)
 		return
 	}
+
 	result := "unavailable"
 	if rejected, ok := errors.AsType[*security.LoginError](a.Err); ok {
 		result = "failed"
 		attrs = append(attrs, "user", fmt.Sprintf("%.255s", rejected.User))
 	}
 	r.metrics.Login(listener, a.Mechanism, result)
-	if !r.limit.Allow() {
-		r.suppressed.Add(1)
+
+	entry := failedLogin(a, listener)
+	suppressed, written := r.audit.TryRecord(entry)
+	if !written {
 		return
 	}
-	if n := r.suppressed.Swap(0); n > 0 {
-		attrs = append(attrs, "suppressed", n)
+	if suppressed > 0 {
+		attrs = append(attrs, "suppressed", suppressed)
 	}
-	r.log.Warn("authentication failed", append(attrs, "reason", fmt.Sprintf("%.300s", a.Err.Error()))...)
+	r.log.Warn("authentication failed", append(attrs, "reason", entry.Reason)...)
+}
+
+func failedLogin(a security.Attempt, listener string) audit.Entry {
+	e := audit.Entry{
+		Kind: audit.Login, Route: listener, Action: "login", Outcome: audit.Failed, Reason: fmt.Sprintf("%.300s", a.Err.Error()),
+	}
+	if remote, err := netip.ParseAddrPort(a.Remote); err == nil {
+		e.Address = remote.Addr().Unmap().WithZone("").String()
+	}
+
+	if rejected, ok := errors.AsType[*security.LoginError](a.Err); ok {
+		e.Outcome = audit.Denied
+		e.User = fmt.Sprintf("%.255s", rejected.User)
+		if rejected.MayBeSecret {
+			e.User = redact.Mask
+		}
+	}
+	return e.With("mechanism", a.Mechanism)
 }
 
 // Write receives the log of net/http, which is its only report of a failed TLS handshake.

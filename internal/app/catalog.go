@@ -29,7 +29,7 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 		Namespace: h.cfg.Namespace, Token: r.Catalog.Token, ReadOnly: r.Catalog.ReadOnly,
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes),
 		CommitTimeout: r.Catalog.CommitTimeout,
-		Vended:        vended(r), Committed: h.tableChanged, Access: h.access, Live: h.liveTables,
+		Vended:        vended(r), Committed: h.tableChanged, Access: h.access, Live: h.liveTables, Audit: h.audit,
 		Revalidate: func(ctx context.Context) { h.current().store.Tables.Revalidate(ctx) },
 	}
 	if needsCatalogGuard(&h.cfg) {
@@ -54,6 +54,7 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 		Tier: h.tier, Revalidate: s.Revalidate, Access: s.Access, Login: h.policy.login, Admit: h.policy.admit,
 		RequireCertificate: h.cfg.HTTP.TLS.ClientAuthRequired, MemoryBytes: int64(h.cfg.Memory.Budget) / servedFilesShare,
 		Observe: h.metrics.Catalog.CatalogRequest, ShareSecret: h.shareServedSecret, Now: time.Now, Log: log,
+		Audit: h.audit,
 	})
 
 	catalog := restcatalog.New(s, h.tier, log)

@@ -38,7 +38,7 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 		MaxReads:    max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
 		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
 		SQL: h.queries, RefuseSQL: h.refuseSQL, Postgres: h.postgresPort(),
-		EventBytes: int64(c.Memory.Budget / eventsShare),
+		EventBytes: int64(c.Memory.Budget / eventsShare), Audit: h.audit,
 	}
 	for _, l := range h.ports.kafka {
 		o.Hosts = append(o.Hosts, l.AdvertisedHost)

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -127,6 +128,8 @@ func (d *declarer) ensure(ctx context.Context, declared *config.DeclaredTopic) e
 	}
 	if created {
 		p.log.Info("created a declared topic", "topic", t.Name, "partitions", t.Partitions)
+		creation := audit.ByBroker(config.DeclaredSetting).Changed("create", "topic", t.Name)
+		p.audit.Record(creation.With("partitions", fmt.Sprint(t.Partitions)).WithAll(declared.Configs))
 	}
 	d.report(declared, t)
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/health/memory"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/storage/overflow"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
@@ -54,9 +55,14 @@ func (p *parts) runMemory(ctx context.Context) {
 	w := &overflow.Watcher{
 		HighWater: p.cfg.Storage.Worker.HighWaterPercent, Topics: topics{p.store.Topics, p.wakeWorker},
 		Memory: p.memory, Allowed: func() error { return p.store.Require(topicconfig.Overflow) },
-		Overflowed: p.metrics.Pressure.TopicOverflowed, Log: p.workerLog(),
+		Overflowed: p.topicOverflowed, Log: p.workerLog(),
 	}
 	p.running.Go(func() { w.Run(ctx) })
+}
+
+func (p *parts) topicOverflowed(topic string) {
+	p.metrics.Pressure.TopicOverflowed()
+	p.audit.Record(audit.ByBroker("korvet.storage.worker.high-water-percent").Changed("overflow", "topic", topic))
 }
 
 // logCapacity warns that a replicated cluster, unlike a single machine, has no store for its topics to overflow to.

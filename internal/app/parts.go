@@ -311,6 +311,7 @@ func (p *parts) join(ctx context.Context) error {
 		}
 		p.crashes.NoteStart()
 		p.running.Go(func() { p.crashes.Run(ctx) })
+		p.running.Go(func() { p.drainAuditQueue(ctx) })
 		p.kafka.run(ctx)
 	}
 	p.runShared(ctx)

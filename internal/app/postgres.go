@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/postgres"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
 )
@@ -85,6 +86,14 @@ func (a *authentication) postgresLogins() *postgres.Logins {
 
 // refusePostgres implements postgres.Options.Refuse.
 func (h *httpService) refusePostgres(ctx context.Context) error {
+	err := h.checkPostgresCaller(ctx)
+	if err != nil {
+		h.audit.Record(audit.By(security.CallerFrom(ctx), postgres.ListenerName).Refused(err.Error()))
+	}
+	return err
+}
+
+func (h *httpService) checkPostgresCaller(ctx context.Context) error {
 	isLocal := security.CallerFrom(ctx).Address.IsLoopback()
 	if !isLocal && !h.cfg.AuthenticatesHTTP() && !h.cfg.Console.AllowRemote {
 		return errors.New("without authentication this port serves only the broker's own machine: enable authentication, " +

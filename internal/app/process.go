@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/peers"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/util/yield"
 )
@@ -21,6 +22,7 @@ type process struct {
 	cfg     config.Config
 	log     *slog.Logger
 	metrics *metrics.Metrics
+	audit   *audit.Log
 	disk    *pressure.Disk  // of the child Redis; nil without one
 	member  *peers.Node     // nil unless the child Redis is one of a replicated cluster
 	turns   *datafile.Turns // limits concurrent encoding and decoding of data files

@@ -27,7 +27,7 @@ func (h *httpService) schemaAPI() http.Handler {
 	}
 	open := sync.OnceValue(func() *registry.Registry { return newRegistry(h.current(), h.cfg.SchemaRegistry.Level()) })
 	return schemaapi.New(schemaapi.Options{
-		Access: h.access, Log: h.log.With(componentKey, "server"), Version: h.opt.Version,
+		Access: h.access, Log: h.log.With(componentKey, "server"), Version: h.opt.Version, Audit: h.audit,
 		ClusterID: func() string { return h.current().store.Cluster.ID() },
 		Registry: func() (*registry.Registry, error) {
 			p := h.current()
@@ -48,6 +48,7 @@ func newRegistry(p *parts, defaultLevel string) *registry.Registry {
 		AllowRules:   func() error { return p.store.Schema().Require(topicconfig.SchemaRules) },
 		TopicsNaming: p.topicsNaming,
 		Added:        p.expectColumns,
+		Audit:        p.audit,
 		AllowTwins: func() bool {
 			isOld := func(n metadata.Node) bool { return n.MaxFormat < topicconfig.SchemaRules.Format }
 			return !slices.ContainsFunc(p.store.Cluster.Nodes(), isOld)

@@ -46,7 +46,7 @@ func (h *httpService) newQueryEngine(o *web.Options) *engine.Engine {
 		PinLive: h.catalog.PinLive,
 		// Queries use the half of the budget above Go's usual soft limit, and give way as that limit rises.
 		Taken:    func() int64 { return runtimeLimit(budget, liveMemory()) - runtimeLimit(budget, 0) },
-		Throttle: h.throttleQuery, Observe: h.metrics.SQL.Query, Log: log,
+		Throttle: h.throttleQuery, Observe: h.metrics.SQL.Query, Log: log, Audit: h.queryAudit(),
 	})
 	h.metrics.SQL.WatchLoad(func() metrics.SQLLoad { return loadOf(queries.Running()) })
 	return queries

@@ -39,7 +39,9 @@ nothing while the cluster has a primary. Without the flag it only shows the situ
 			return explainElection(ctx, e.out, cluster)
 		}
 		e.announceRedis(c.Redis)
-		return acceptLoss(ctx, e.out, cluster)
+		err = acceptLoss(ctx, e.out, cluster)
+		direct.Audit(ctx, c, direct.Change("elect", "cluster", "").With("accept_data_loss", "true"), err)
+		return err
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/setup"
@@ -125,6 +126,9 @@ func newRoot(e *env) *cobra.Command {
 			}
 			e.warnOfRepeatedFlags(cmd.Flags())
 			e.resolveConnections(cmd.Flags())
+
+			command := direct.Command{Name: cmd.CommandPath(), SudoUser: variable(e.vars, "SUDO_USER"), Warn: e.warn}
+			cmd.SetContext(direct.WithCommand(cmd.Context(), command))
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },

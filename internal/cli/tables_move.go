@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -98,14 +99,20 @@ func (f *moveFlags) run(ctx context.Context, e *env) error {
 	}
 
 	if f.cancel {
-		if err := mover.Cancel(ctx); err != nil {
+		err := mover.Cancel(ctx)
+		direct.Audit(ctx, c, direct.Change("cancel-move", "tier", c.Storage.Remote.Path).With("to", target.Path), err)
+		if err != nil {
 			return err
 		}
 		fmt.Fprintf(e.out, "No move is under way. The tier stays in %s.\n", c.Storage.Remote.Path)
 		return nil
 	}
 
+	change := direct.Change("move", "tier", c.Storage.Remote.Path).With("to", target.Path).
+		With("finish", strconv.FormatBool(f.finish))
+	direct.AuditStart(ctx, c, change)
 	result, err := f.move(ctx, e, mover)
+	direct.Audit(ctx, c, change, err)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/useradmin"
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/security/audit"
 )
 
 func newUsers(e *env) *cobra.Command {
@@ -51,6 +52,8 @@ type usersFlags struct {
 	timeout time.Duration
 
 	destructive bool // the command replaces or deletes a user
+	// change is what the command changes, or nil. A broker records that itself, if the command goes through one.
+	change *audit.Entry
 }
 
 func (f *usersFlags) define(cmd *cobra.Command) {
@@ -96,7 +99,12 @@ func (f *usersFlags) withDirectory(
 				return err
 			}
 			defer disconnect()
-			return use(ctx, store)
+
+			err = use(ctx, store)
+			if f.change != nil {
+				direct.Audit(ctx, c, *f.change, err)
+			}
+			return err
 		}
 	}
 	if f.destructive {

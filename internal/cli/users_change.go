@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/useradmin"
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
@@ -54,6 +55,7 @@ func (a userAction) command(e *env) *cobra.Command {
 				return usageError{err}
 			}
 		}
+		f.change = new(direct.Change(a.verb, "user", name))
 		err = f.withDirectory(cmd, e, func(ctx context.Context, d useradmin.Directory) error {
 			err := a.run(ctx, d, name, credentials)
 			if store, direct := d.(*users.Store); direct && err == nil {

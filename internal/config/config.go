@@ -35,6 +35,7 @@ type Config struct {
 	Postgres     Postgres
 	Login        Login
 	Log          Log
+	Audit        Audit
 	Metrics      Metrics
 	Backup       Backup
 	Topics       []TopicPattern // in matching order

@@ -34,7 +34,7 @@ func isRelativeToFile(entries []entry) (relative bool) {
 func TakesPath(name string) bool {
 	known := cmp.Or(rowOf(name), rowOf(strings.TrimSuffix(name, fileSuffix))) != nil
 	isDirectory := strings.HasSuffix(name, "-dir") || strings.HasSuffix(name, ".directory")
-	isFile := strings.HasSuffix(name, fileSuffix) || strings.HasSuffix(name, ".file")
+	isFile := strings.HasSuffix(name, fileSuffix) || name == AuditFileSetting
 	return known && !isBool(name) && (isDirectory || isFile)
 }
 

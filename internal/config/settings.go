@@ -30,6 +30,7 @@ var settings = sync.OnceValue(func() []setting {
 		return &c.Messages
 	})...)
 	rows = append(rows, otherSettings()...)
+	rows = append(rows, auditSettings()...)
 	rows = append(rows, consoleSettings()...)
 	rows = append(rows, sqlSettings()...)
 	rows = append(rows, postgresSettings()...)

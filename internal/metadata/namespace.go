@@ -94,6 +94,20 @@ func metaKey(namespace string) string { return redisconn.InstallationKey(namespa
 // user claimed the namespace, a broker would not notice that Redis lost its data and needs a recovery.
 func UsersKey(namespace string) string { return namespace + ":users" }
 
+// AuditKey returns the key of the audit entries that commands have left for the brokers. Like the users, it may exist
+// before the namespace is claimed.
+func AuditKey(namespace string) string { return namespace + ":audit" }
+
+// InUse reports whether the namespace is claimed or has users.
+func InUse(ctx context.Context, client rueidis.Client, namespace string) (bool, error) {
+	for _, key := range []string{metaKey(namespace), UsersKey(namespace)} {
+		if kind, err := keyType(ctx, client, key); err != nil || kind == "hash" {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
 func keyType(ctx context.Context, client rueidis.Client, key string) (string, error) {
 	kind, err := client.Do(ctx, client.B().Type().Key(key).Build()).ToString()
 	if err != nil {
@@ -126,7 +140,7 @@ func findForeignKey(ctx context.Context, client rueidis.Client, namespace string
 				}
 				aboutReplicas := strings.HasPrefix(key, redisconn.ReplicationCounterKey(namespace)) ||
 					strings.HasPrefix(key, redisconn.ReplicaCountKey(namespace)) || key == redisconn.ElectionEpochKey(namespace)
-				if key != UsersKey(namespace) && !aboutReplicas {
+				if key != UsersKey(namespace) && key != AuditKey(namespace) && !aboutReplicas {
 					return key, nil
 				}
 			}

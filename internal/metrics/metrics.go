@@ -52,6 +52,7 @@ type Metrics struct {
 	Traffic      *TrafficRecorder
 	Logins       *Logins
 	Access       *Access
+	Audit        *Audit
 	Validation   *Validation
 	Groups       *Groups
 	Shares       *Shares
@@ -102,6 +103,7 @@ func New(o Options) *Metrics {
 		Traffic:      traffic,
 		Logins:       newLogins(r),
 		Access:       newAccess(r),
+		Audit:        newAudit(r),
 		Validation:   newValidation(r),
 		Groups:       newGroups(r),
 		Shares:       newShares(r),

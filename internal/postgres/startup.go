@@ -80,7 +80,7 @@ func (s *Server) startSession(w *wire) (*session, error) {
 		return nil, err
 	}
 	remote, _ := netip.ParseAddrPort(w.socket.RemoteAddr().String())
-	caller := security.Caller{Principal: identity.Principal, Address: remote.Addr().Unmap().WithZone("")}
+	caller := security.Caller{Principal: identity.Principal, Address: remote.Addr().Unmap().WithZone(""), Route: ListenerName}
 	w.ctx = security.WithCaller(w.ctx, caller)
 	if err := s.admit(w.ctx, parameters); err != nil {
 		return nil, err

@@ -26,6 +26,8 @@ type Identity struct {
 type LoginError struct {
 	User   string // as the client claimed; may be empty
 	Reason string
+	// MayBeSecret means that User is not known to be a user's name. It could be a password in the wrong field.
+	MayBeSecret bool
 }
 
 func (e *LoginError) Error() string { return e.Reason }

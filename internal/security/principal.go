@@ -39,6 +39,9 @@ type Caller struct {
 	Principal Principal
 	// Address is the client's IP address. An IPv4 address is never mapped into IPv6.
 	Address netip.Addr
+	// Route says for the audit log how the caller came, such as "DELETE /api/v1/topics/{topic}". It is empty on the Kafka
+	// port, and for the console's reads, whose results are cached by caller.
+	Route string
 }
 
 type callerKey struct{}
@@ -46,6 +49,13 @@ type callerKey struct{}
 // WithCaller returns a context that carries c.
 func WithCaller(ctx context.Context, c Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
+}
+
+// WithRoute returns a context whose caller has a route.
+func WithRoute(ctx context.Context, route string) context.Context {
+	c := CallerFrom(ctx)
+	c.Route = route
+	return WithCaller(ctx, c)
 }
 
 // CallerFrom returns the caller that ctx carries, or an anonymous one without an address.

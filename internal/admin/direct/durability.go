@@ -44,11 +44,14 @@ func AcknowledgeLosses(ctx context.Context, c *config.Config) ([]metadata.Loss, 
 		return nil, err
 	}
 	defer closeClients()
-	return source.Acknowledge(ctx, math.MaxInt64)
+
+	losses, err := source.Acknowledge(ctx, math.MaxInt64)
+	Audit(ctx, c, Change("acknowledge-losses", "cluster", ""), err)
+	return losses, err
 }
 
 // RecountReplicas makes korvet expect the replicas that respond now. It returns their number for each primary.
-func RecountReplicas(ctx context.Context, c *config.Config) (map[string]int, error) {
+func RecountReplicas(ctx context.Context, c *config.Config) (_ map[string]int, err error) {
 	if c.Redis.Peers.Enabled() {
 		return nil, errors.New("the replicas of a replicated cluster are the machines in korvet.peers, and are not " +
 			"counted: see 'Changing the machines' in docs/guides/replicated.md")
@@ -62,6 +65,8 @@ func RecountReplicas(ctx context.Context, c *config.Config) (map[string]int, err
 		return nil, err
 	}
 	defer closeClients()
+	defer func() { Audit(ctx, c, Change("recount-replicas", "cluster", ""), err) }()
+
 	counts := map[string]int{}
 	for _, client := range []rueidis.Client{source.Metadata, source.Messages} {
 		if client == nil {

@@ -2,6 +2,7 @@ package direct
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"slices"
@@ -100,7 +101,12 @@ func (s *Storage) recoverRedis(ctx context.Context, o RecoverOptions) (_ *recove
 	if err != nil || o.DryRun {
 		return plan, err
 	}
-	return plan, plan.Apply(ctx, c.Namespace, target)
+
+	err = plan.Apply(ctx, c.Namespace, target)
+	if !errors.Is(err, recovery.ErrRefused) { // A refusal changes nothing in Redis.
+		Audit(ctx, c, Change("recover", "cluster", "").With("recovery_file", o.Backup), err)
+	}
+	return plan, err
 }
 
 // recoveryTarget adds a connection to the Redis for messages, if that is a second one.

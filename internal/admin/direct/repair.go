@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/google/uuid"
@@ -52,10 +53,22 @@ func RepairTables(ctx context.Context, c *config.Config, o RepairOptions) ([]*ta
 	}
 	for _, r := range reports {
 		if r.Damaged() {
-			cluster.Repair(ctx, r, o.AcceptLoss)
+			s.repair(ctx, cluster, r, o.AcceptLoss)
 		}
 	}
 	return reports, nil
+}
+
+func (s *Storage) repair(ctx context.Context, cluster *tablerepair.Cluster, r *tablerepair.Report, acceptLoss bool) {
+	cluster.Repair(ctx, r, acceptLoss)
+
+	change := Change("repair", "table", r.Topic).With("accept_data_loss", strconv.FormatBool(acceptLoss))
+	switch {
+	case r.Error != "":
+		Audit(ctx, s.cfg, change, errors.New(r.Error))
+	case r.Repaired:
+		Audit(ctx, s.cfg, change, nil)
+	}
 }
 
 // TableRepair describes the installation to package tablerepair. version is that of this program.

@@ -149,6 +149,8 @@ func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) 
 	if err := s.schemaStore().SkipIDs(ctx); err != nil {
 		return nil, err
 	}
+
+	Audit(ctx, s.cfg, Change("restore", "cluster", "").With("backup", r.Manifest.ID), nil)
 	return skipped, server.Files().Sync(ctx)
 }
 

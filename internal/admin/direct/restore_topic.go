@@ -48,7 +48,10 @@ func RestoreTopic(
 	}
 	defer closeBackup()
 
+	change := Change("restore", "topic", o.Name).With("backup", steps.Manifest.ID).With("from_topic", o.Topic)
+	AuditStart(ctx, c, change)
 	result, err := r.Run(ctx)
+	Audit(ctx, c, change, err)
 	return result, backup.ExplainDamage(err)
 }
 

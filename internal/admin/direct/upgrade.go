@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -53,6 +54,9 @@ func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgrade
 	if _, err := u.checkProcesses(ctx); err != nil || dryRun {
 		return result, err
 	}
+
+	change := Change("upgrade", "cluster", "").With("from", strconv.Itoa(result.From)).With("to", strconv.Itoa(result.To))
+	defer func() { Audit(ctx, c, change, err) }()
 	for _, client := range []rueidis.Client{u.messages, u.meta} { // brokers act on the latter
 		if err := metadata.RaiseFormat(ctx, client, c.Namespace, installation.ClusterID); err != nil {
 			return result, err

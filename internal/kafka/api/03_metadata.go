@@ -158,6 +158,7 @@ func (h *metadataHandler) autoCreate(c *call, name string) (*metadata.Topic, err
 	if err == nil {
 		var t *metadata.Topic
 		t, err = h.editor.createTopic(c.ctx, c.log(), plan)
+		c.auditImplicitCreation(plan, err)
 		if err == nil {
 			c.log().Info("created a topic on demand", "topic", t.Name, "partitions", t.Partitions)
 			return t, nil

@@ -13,9 +13,10 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/batchlimit"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/audit"
 )
 
-// Deps holds the API's dependencies. All fields but ACLs, History and Members are required.
+// Deps holds the API's dependencies. All fields but ACLs, Audit, History and Members are required.
 type Deps struct {
 	Logs       Logs
 	Tier       Tier
@@ -30,6 +31,7 @@ type Deps struct {
 	Configs    DynamicConfigs
 	Loggers    Loggers
 	ACLs       *acl.Authorizer // nil allows everything
+	Audit      *audit.Log
 	Quotas     Quotas
 	Users      Users
 	Validator  Validator
@@ -54,6 +56,7 @@ type API struct {
 	cluster  Cluster
 	acls     *acl.Authorizer
 	log      *slog.Logger
+	audit    *audit.Log
 	throttle *throttler
 
 	routes      routes
@@ -72,6 +75,7 @@ func New(d Deps, s Settings) *API {
 		cluster:  d.Cluster,
 		acls:     d.ACLs,
 		log:      d.Log,
+		audit:    d.Audit,
 		throttle: shared.throttle,
 
 		routes:      table,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/security/quota"
 )
 
@@ -17,6 +18,7 @@ type call struct {
 	req   *server.Request
 	route *route
 	base  *slog.Logger
+	audit *audit.Log
 
 	access    acl.Access
 	timeMeter *quota.Meter  // of request_percentage; nil without that quota

@@ -28,7 +28,7 @@ func (a *API) Serve(ctx context.Context, req *server.Request, reply func(server.
 		reply(nil, fmt.Errorf("serve request: unsupported version %d of %s", req.Version, r.name))
 		return
 	}
-	c := &call{ctx: ctx, req: req, route: r, base: a.log}
+	c := &call{ctx: ctx, req: req, route: r, base: a.log, audit: a.audit}
 	c.noteLibrdkafkaRole()
 	if req.Key != keyApiVersions { // it is served before login, when a client must not cause Redis commands
 		if err := a.begin(c); err != nil {

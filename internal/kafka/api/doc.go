@@ -33,5 +33,7 @@
 //     parked, depending on when it responds.
 //  4. In the method, pass each resource that the request names to call.authorize. If the route is declared with admin
 //     instead, add the response for a denied request to authorize_admin.go.
-//  5. Add a test, and run go test ./internal/kafka/api -update to regenerate docs/reference/protocol.md.
+//  5. If the request changes something on an administrator's behalf, give the route a function for its audit entries
+//     (audit.go).
+//  6. Add a test, and run go test ./internal/kafka/api -update to regenerate docs/reference/protocol.md.
 package api

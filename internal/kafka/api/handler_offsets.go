@@ -10,6 +10,7 @@ type offsetHandler struct {
 	now     func() time.Time
 
 	lookup   *topicLookup
+	commits  *commitTracker
 	failures *failureReporter
 
 	offsetMetadataMax int
@@ -23,6 +24,7 @@ func newOffsetHandler(d *Deps, s *Settings, shared *collaborators) *offsetHandle
 		now:     d.Now,
 
 		lookup:   shared.lookup,
+		commits:  newCommitTracker(d.Now),
 		failures: shared.failures,
 
 		offsetMetadataMax: s.OffsetMetadataMax,

@@ -14,7 +14,8 @@ type route struct {
 	name     string
 	serve    serveFunc
 	needs    needs
-	silent   bool // served but omitted from ApiVersions, as in Kafka
+	changes  changesFunc // nil if the audit log has nothing to say about the request
+	silent   bool        // served but omitted from ApiVersions, as in Kafka
 }
 
 // serveFunc serves one request whose key and version are in the route's range. It calls reply exactly once, as
@@ -38,7 +39,7 @@ func newRoutes(h *handlers, d *requestDecoder) routes {
 		{key: 3, min: 0, max: 13, name: "Metadata", serve: inline(d, h.metadata.metadata),
 			needs: needs{topic: acl.Describe}},
 		{key: 8, min: 2, max: 10, name: "OffsetCommit", serve: async(d, h.offsets.offsetCommit),
-			needs: needs{group: acl.Read, topic: acl.Read}},
+			needs: needs{group: acl.Read, topic: acl.Read}, changes: audited(h.offsets.committedOffsets)},
 		{key: 9, min: 1, max: 10, name: "OffsetFetch", serve: inline(d, h.offsets.offsetFetch),
 			needs: needs{group: acl.Describe, topic: acl.Describe}},
 		{key: 10, min: 0, max: 6, name: "FindCoordinator", serve: inline(d, h.groups.findCoordinator),
@@ -48,7 +49,7 @@ func newRoutes(h *handlers, d *requestDecoder) routes {
 		{key: 12, min: 0, max: 4, name: "Heartbeat", serve: async(d, h.groups.heartbeat),
 			needs: needs{group: acl.Read}},
 		{key: 13, min: 0, max: 5, name: "LeaveGroup", serve: async(d, h.groups.leaveGroup),
-			needs: needs{group: acl.Read}},
+			needs: needs{group: acl.Read}, changes: audited(removedMembers)},
 		{key: 14, min: 0, max: 5, name: "SyncGroup", serve: parked(d, h.groups.syncGroup),
 			needs: needs{group: acl.Read}},
 		{key: 15, min: 0, max: 6, name: "DescribeGroups", serve: inline(d, h.groups.describeGroups),
@@ -58,11 +59,11 @@ func newRoutes(h *handlers, d *requestDecoder) routes {
 		{key: 18, min: 0, max: 5, name: "ApiVersions", serve: inline(d, h.clients.apiVersions),
 			needs: needs{public: true}},
 		{key: 19, min: 0, max: 7, name: "CreateTopics", serve: inline(d, h.topics.createTopics),
-			needs: needs{topic: acl.Create, cluster: acl.Create}},
+			needs: needs{topic: acl.Create, cluster: acl.Create}, changes: audited(createdTopics)},
 		{key: 20, min: 0, max: 6, name: "DeleteTopics", serve: inline(d, h.topics.deleteTopics),
-			needs: needs{topic: acl.Delete, cluster: acl.Delete}},
+			needs: needs{topic: acl.Delete, cluster: acl.Delete}, changes: audited(deletedTopics)},
 		{key: 21, min: 0, max: 2, name: "DeleteRecords", serve: inline(d, h.logs.deleteRecords),
-			needs: needs{topic: acl.Delete}},
+			needs: needs{topic: acl.Delete}, changes: audited(deletedRecords)},
 		{key: 22, min: 0, max: 5, name: "InitProducerId", serve: inline(d, h.txns.initProducerID),
 			needs: needs{topic: acl.Write, txn: acl.Write, cluster: acl.IdempotentWrite}},
 		{key: 23, min: 2, max: 4, name: "OffsetForLeaderEpoch", serve: inline(d, h.logs.offsetForLeaderEpoch),
@@ -78,17 +79,17 @@ func newRoutes(h *handlers, d *requestDecoder) routes {
 		{key: 32, min: 0, max: 4, name: "DescribeConfigs", serve: inline(d, h.configs.describeConfigs),
 			needs: onConfigs(acl.DescribeConfigs)},
 		{key: 33, min: 0, max: 2, name: "AlterConfigs", serve: inline(d, h.configs.alterConfigs),
-			needs: onConfigs(acl.AlterConfigs)},
+			needs: onConfigs(acl.AlterConfigs), changes: audited(replacedConfigs)},
 		{key: 35, min: 0, max: 5, name: "DescribeLogDirs", serve: inline(d, h.logs.describeLogDirs),
 			needs: admin(acl.Describe)},
 		{key: 37, min: 0, max: 3, name: "CreatePartitions", serve: inline(d, h.topics.createPartitions),
-			needs: needs{topic: acl.Alter}},
+			needs: needs{topic: acl.Alter}, changes: audited(addedPartitions)},
 		{key: 42, min: 0, max: 3, name: "DeleteGroups", serve: inline(d, h.groups.deleteGroups),
-			needs: needs{group: acl.Delete}},
+			needs: needs{group: acl.Delete}, changes: audited(deletedGroups)},
 		{key: 44, min: 0, max: 1, name: "IncrementalAlterConfigs", serve: inline(d, h.configs.incrementalAlterConfigs),
-			needs: onConfigs(acl.AlterConfigs)},
+			needs: onConfigs(acl.AlterConfigs), changes: audited(editedConfigs)},
 		{key: 47, min: 0, max: 0, name: "OffsetDelete", serve: inline(d, h.offsets.offsetDelete),
-			needs: needs{group: acl.Delete, topic: acl.Read}},
+			needs: needs{group: acl.Delete, topic: acl.Read}, changes: audited(deletedOffsets)},
 		{key: 60, min: 0, max: 2, name: "DescribeCluster", serve: inline(d, h.metadata.describeCluster),
 			needs: needs{public: true}},
 		{key: 68, min: 0, max: 1, name: "ConsumerGroupHeartbeat", serve: async(d, h.groups.consumerGroupHeartbeat),
@@ -136,7 +137,9 @@ func inline[T any, P request[T]](d *requestDecoder, handle func(*call, P) kmsg.R
 			denyAdmin(c, req, err, reply)
 			return
 		}
-		replyWith(c, reply, handle(c, req))
+		resp := handle(c, req)
+		c.auditChanges(req, resp)
+		replyWith(c, reply, resp)
 	}
 }
 
@@ -151,6 +154,7 @@ func async[T any, P request[T]](d *requestDecoder, handle func(*call, P, func(km
 			return
 		}
 		handle(c, req, func(resp kmsg.Response) {
+			c.auditChanges(req, resp)
 			d.control.release(size)
 			replyWith(c, reply, resp)
 		})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/share/deadletter"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
@@ -28,6 +29,7 @@ type DeadLetterTopics struct {
 	tier   Tier
 	topics Topics
 	now    func() time.Time
+	audit  *audit.Log
 
 	lookup  *topicLookup
 	editor  *topicEditor
@@ -42,6 +44,7 @@ func newDeadLetterTopics(d *Deps, shared *collaborators) DeadLetterTopics {
 		tier:   d.Tier,
 		topics: d.Topics,
 		now:    d.Now,
+		audit:  d.Audit,
 
 		lookup:  shared.lookup,
 		editor:  shared.editor,
@@ -74,6 +77,7 @@ func (d DeadLetterTopics) create(ctx context.Context, name string) (t *metadata.
 	plan, err := d.editor.planTopic(ctx, name, -1, map[string]string{deadLetterTopicSetting: "true"})
 	if err == nil {
 		t, err = d.topics.Create(ctx, plan.name, plan.partitions, plan.configs)
+		auditCreation(d.audit, audit.ByBroker("errors.deadletterqueue.auto.create.topics.enable"), plan, err)
 	}
 	if errorCode(err) == kerr.TopicAlreadyExists.Code { // created concurrently
 		return d.topics.Topic(ctx, name)

@@ -29,10 +29,10 @@ func shareRoutes(h *handlers, d *requestDecoder) []route {
 			needs: needs{group: acl.Describe, topic: acl.Describe}},
 		{key: 91, min: 0, max: 0, name: "AlterShareGroupOffsets",
 			serve: inline(d, h.shareGroups.alterShareGroupOffsets),
-			needs: needs{group: acl.Read, topic: acl.Read}},
+			needs: needs{group: acl.Read, topic: acl.Read}, changes: audited(alteredShareOffsets)},
 		{key: 92, min: 0, max: 0, name: "DeleteShareGroupOffsets",
 			serve: inline(d, h.shareGroups.deleteShareGroupOffsets),
-			needs: needs{group: acl.Delete, topic: acl.Read}},
+			needs: needs{group: acl.Delete, topic: acl.Read}, changes: audited(deletedShareOffsets)},
 	}
 }
 

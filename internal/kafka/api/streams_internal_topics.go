@@ -61,6 +61,7 @@ func (h *streamsHandler) createInternal(c *call, topic *streams.InternalTopic) e
 	}
 
 	created, err := h.editor.createTopic(c.ctx, c.log(), plan)
+	c.auditImplicitCreation(plan, err)
 	if err == nil && created.Config.RemoteStorage {
 		h.tier.CreateTables(c.ctx, []*metadata.Topic{created})
 	}

@@ -42,6 +42,7 @@ type Relay struct {
 type request struct {
 	User    []byte     `json:"user"` // JSON would alter a string that is not UTF-8
 	Address netip.Addr `json:"address"`
+	Route   string     `json:"route,omitempty"`
 	Frame   []byte     `json:"frame"`
 	// Paced means that the sender applies the response's throttle time itself. Otherwise the response is delayed by it.
 	Paced bool `json:"paced,omitempty"`
@@ -64,7 +65,7 @@ func New(
 func (r *Relay) Serve(ctx context.Context) { r.peers.Serve(ctx, r.handle) }
 
 func (r *Relay) handle(ctx context.Context, q request) response {
-	caller := security.Caller{Principal: security.User(string(q.User)), Address: q.Address}
+	caller := security.Caller{Principal: security.User(string(q.User)), Address: q.Address, Route: q.Route}
 	frame, mutedUntil, err := r.local.Exchange(ctx, metadata.RelayListener, caller, q.Frame)
 	if err != nil {
 		return response{Error: err.Error()}
@@ -127,7 +128,7 @@ func (r *Relay) Client(caller security.Caller, options ...kgo.Opt) (*kgo.Client,
 		}
 		return newConn(func(ctx context.Context, frame []byte) ([]byte, error) {
 			frame, err := r.exchange(ctx, int32(broker), request{
-				User: []byte(caller.Principal.Name()), Address: caller.Address, Frame: frame,
+				User: []byte(caller.Principal.Name()), Address: caller.Address, Route: caller.Route, Frame: frame,
 			})
 			if err != nil {
 				return nil, fmt.Errorf("broker %d is unavailable: %w", broker, err)

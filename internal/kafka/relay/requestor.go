@@ -36,7 +36,8 @@ func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response
 
 	frame := r.formatter.AppendRequest(make([]byte, 0, estimateSize(req)), req, 0)
 	frame, err := r.relay.exchange(ctx, r.broker, request{
-		User: []byte(r.caller.Principal.Name()), Address: r.caller.Address, Frame: frame[sizeBytes:], Paced: true,
+		User: []byte(r.caller.Principal.Name()), Address: r.caller.Address, Route: r.caller.Route,
+		Frame: frame[sizeBytes:], Paced: true,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("broker %d is unavailable: %w", r.broker, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/schedule"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/audit"
 )
 
 // Limits bound the queries on one broker.
@@ -55,6 +56,8 @@ type Settings struct {
 	// Observe records a query, whose outcome is "ok" or a Kind. It must not block.
 	Observe func(outcome string, took time.Duration)
 	Log     *slog.Logger
+	// Audit gets every query. It may be nil.
+	Audit *audit.Log
 }
 
 // Query is a request for one result.
@@ -127,8 +130,9 @@ type output interface {
 	hasBegun() bool
 }
 
-func (e *Engine) run(ctx context.Context, q Query, out output) error {
+func (e *Engine) run(ctx context.Context, q Query, out output) (err error) {
 	j := newJob(ctx, q, out)
+	defer func() { e.audit(j, err) }()
 	defer j.stop(nil)
 	e.jobs.add(j)
 	defer e.jobs.remove(j)

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -12,6 +13,8 @@ import (
 func (r *Registry) DeleteSubject(
 	ctx context.Context, access acl.Access, subject string, permanent bool,
 ) (deleted []schemastore.Version, err error) {
+	defer func() { r.record(change(ctx, "delete", subject).With("permanent", strconv.FormatBool(permanent)), err) }()
+
 	if err := Authorize(access, Delete, subject); err != nil {
 		return nil, err
 	}
@@ -38,6 +41,11 @@ func (r *Registry) DeleteSubject(
 func (r *Registry) DeleteVersion(
 	ctx context.Context, access acl.Access, subject string, number int32, permanent bool,
 ) (deleted schemastore.Version, err error) {
+	defer func() {
+		e := change(ctx, "delete-version", subject).With("permanent", strconv.FormatBool(permanent))
+		r.record(withVersionDetails(e, deleted), err)
+	}()
+
 	if err := Authorize(access, Delete, subject); err != nil {
 		return deleted, err
 	}

@@ -37,35 +37,47 @@ type Registered struct {
 
 // Register adds a version to a subject, or returns the one that already has the schema.
 func (r *Registry) Register(ctx context.Context, access acl.Access, req Registration) (Registered, error) {
+	result, existed, err := r.register(ctx, access, req)
+	if !existed { // Serializers register their schema at every start.
+		r.record(withVersionDetails(change(ctx, "register", req.Subject), result.Version), err)
+	}
+	return result, err
+}
+
+func (r *Registry) register(ctx context.Context, access acl.Access, req Registration) (_ Registered, existed bool, _ error) {
 	if err := Authorize(access, Register, req.Subject); err != nil {
-		return Registered{}, err
+		return Registered{}, false, err
 	}
 	v, err := r.View(ctx, access)
 	if err != nil {
-		return Registered{}, err
+		return Registered{}, false, err
 	}
 	p, err := v.prepare(ctx, req)
 	if err != nil {
-		return Registered{}, err
+		return Registered{}, false, err
 	}
 	version, found, err := p.findExisting(ctx, v)
 	if err != nil {
-		return Registered{}, err
+		return Registered{}, false, err
 	}
 	if found { // the usual case, which need not wait for changes
 		entry, err := v.entryFor(ctx, version, p.candidate)
 		if err != nil {
-			return Registered{}, err
+			return Registered{}, false, err
 		}
 		if entry != nil {
-			return Registered{version, entry}, r.store.Persist(ctx)
+			return Registered{version, entry}, true, r.store.Persist(ctx)
 		}
 	}
-	err = r.update(ctx, access, func(v *View, e *edit) error { return p.plan(ctx, v, e) })
+	err = r.update(ctx, access, func(v *View, e *edit) error {
+		err := p.plan(ctx, v, e)
+		existed = len(e.Change) == 0
+		return err
+	})
 	if err == nil && r.opt.Added != nil {
 		r.opt.Added(ctx, req.Subject)
 	}
-	return p.result, err
+	return p.result, existed && err == nil, err
 }
 
 // registration is a Registration in progress.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/audit"
 )
 
 const (
@@ -44,6 +45,8 @@ type Options struct {
 	TopicsNaming func(ctx context.Context, subject string) ([]NamingTopic, error)
 	// Added is called after a subject has got a version, before the response. It may be nil.
 	Added func(ctx context.Context, subject string)
+	// Audit gets the changes, which it attributes to the security.Caller in their context. It may be nil.
+	Audit *audit.Log
 }
 
 // New returns a registry.

@@ -53,7 +53,11 @@ func (v *View) Config(subject string, inherit bool) (schemastore.Config, error) 
 }
 
 // SetConfig changes the settings that are set in config, for a subject or for schemastore.Global.
-func (r *Registry) SetConfig(ctx context.Context, access acl.Access, subject string, config schemastore.Config) error {
+func (r *Registry) SetConfig(ctx context.Context, access acl.Access, subject string, config schemastore.Config) (err error) {
+	defer func() {
+		r.record(change(ctx, "alter-settings", subject).With("compatibility", config.Compatibility), err)
+	}()
+
 	if err := cmp.Or(Authorize(access, Configure, subject), checkConfig(config)); err != nil {
 		return err
 	}
@@ -86,6 +90,8 @@ func checkConfig(c schemastore.Config) error {
 func (r *Registry) DeleteConfig(
 	ctx context.Context, access acl.Access, subject string,
 ) (old schemastore.Config, err error) {
+	defer func() { r.record(change(ctx, "delete-settings", subject), err) }()
+
 	if err := Authorize(access, Configure, subject); err != nil {
 		return old, err
 	}
@@ -131,7 +137,9 @@ func (v *View) Mode(subject string, inherit bool) (string, error) {
 }
 
 // SetMode sets the mode of a subject or of schemastore.Global. IMPORT needs force if there are versions already.
-func (r *Registry) SetMode(ctx context.Context, access acl.Access, subject, mode string, force bool) error {
+func (r *Registry) SetMode(ctx context.Context, access acl.Access, subject, mode string, force bool) (err error) {
+	defer func() { r.record(change(ctx, "set-mode", subject).With("mode", mode), err) }()
+
 	if err := Authorize(access, Configure, subject); err != nil {
 		return err
 	}
@@ -160,6 +168,8 @@ func (v *View) hasSchemas(subject string) bool {
 
 // DeleteMode removes the mode of a subject or of schemastore.Global, and returns it.
 func (r *Registry) DeleteMode(ctx context.Context, access acl.Access, subject string) (old string, err error) {
+	defer func() { r.record(change(ctx, "delete-mode", subject), err) }()
+
 	if err := Authorize(access, Configure, subject); err != nil {
 		return "", err
 	}

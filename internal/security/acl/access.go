@@ -61,7 +61,7 @@ func (a Access) Check(request string, op Operation, t ResourceType, name string)
 		return nil
 	}
 	denied := &DeniedError{a.caller.Principal, op, t}
-	a.authorizer.audit.record(denial{*denied, a.caller.Address, name}, request)
+	a.authorizer.recordDenial(a.caller, request, denied, name)
 	return denied
 }
 

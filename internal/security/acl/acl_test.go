@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/audit/audittest"
 )
 
 var alice = security.Caller{Principal: security.User("alice"), Address: netip.MustParseAddr("10.1.2.3")}
@@ -93,16 +94,22 @@ func TestEveryDenialIsCountedAndTheLogIsBounded(t *testing.T) {
 	var log strings.Builder
 	opt, counted, now := testOptions(), 0, time.Now()
 	opt.Hash.Log, opt.Denied = slog.New(slog.NewTextHandler(&log, nil)), func(string, string) { counted++ }
+	entries := audittest.New(t, func() time.Time { return now })
+	opt.Audit = entries.Log
 	access := accessOf(t, opt)
-	access.authorizer.audit.now = func() time.Time { return now }
 	for i := range 1000 {
 		_ = access.Check("Fetch", Read, Topic, strconv.Itoa(i/2))
 	}
 	now = now.Add(time.Second)
 	_ = access.Check("Fetch", Read, Topic, "last")
 	const last = "principal=User:alice host=10.1.2.3 operation=READ resource_type=TOPIC resource=last request=Fetch omitted=801\n"
-	if lines := strings.Count(log.String(), "\n"); counted != 1001 || lines != maxLoggedPerSecond+1 || !strings.HasSuffix(log.String(), last) {
+	if lines := strings.Count(log.String(), "\n"); counted != 1001 || lines != 101 || !strings.HasSuffix(log.String(), last) {
 		t.Errorf("%d counted, %d lines:\n%s", counted, lines, &log)
+	}
+
+	const entry = "alice 10.1.2.3 Fetch: read topic last: denied the ACLs do not allow it"
+	if got := entries.Take(); len(got) != 101 || got[100] != entry {
+		t.Errorf("the audit log has %q", got)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/audit"
 )
 
 const (
@@ -37,21 +38,19 @@ type Options struct {
 	MaxAge func() time.Duration
 	// Denied counts a denial. It must not block.
 	Denied func(resource, operation string)
+	// Audit gets the denials, and limits their rate in Hash.Log too. If it is nil, they are only counted.
+	Audit *audit.Log
 }
 
 // Authorizer keeps the cluster's ACLs. It is safe for concurrent use.
 type Authorizer struct {
-	opt   Options
-	hash  *metadata.CachedHash[*set]
-	audit audit
+	opt  Options
+	hash *metadata.CachedHash[*set]
 }
 
 // New returns an authorizer, which loads the ACLs once Run is called.
 func New(client rueidis.Client, opt Options) *Authorizer {
-	return &Authorizer{
-		opt: opt, hash: metadata.NewCachedHash(client, opt.Hash, decodeSet),
-		audit: audit{log: opt.Hash.Log, count: opt.Denied, now: time.Now},
-	}
+	return &Authorizer{opt: opt, hash: metadata.NewCachedHash(client, opt.Hash, decodeSet)}
 }
 
 // Run keeps the ACLs current until ctx ends.

@@ -33,7 +33,7 @@ func (f singleStep) named(name string) security.Mechanism {
 // checkAuthorizationID rejects a client that asks to act as another user.
 func checkAuthorizationID(requested, user string) error {
 	if requested != "" && requested != user {
-		return &security.LoginError{User: user, Reason: "the authorization id differs from the user"}
+		return &security.LoginError{User: user, Reason: "the authorization id differs from the user", MayBeSecret: true}
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (s *Store) Finish(name string, c Credential, proven bool) (*security.Identi
 	}
 	switch u, current := snap.lookup(name, c.Mechanism); {
 	case snap.users[name] == nil:
-		return nil, &security.LoginError{User: name, Reason: "unknown user"}
+		return nil, &security.LoginError{User: name, Reason: "unknown user", MayBeSecret: true}
 	case u == nil:
 		return nil, &security.LoginError{User: name, Reason: "the user has no credential for this mechanism"}
 	case !proven || !bytes.Equal(c.StoredKey, current.StoredKey):

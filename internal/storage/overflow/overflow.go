@@ -46,8 +46,8 @@ type Watcher struct {
 	Memory    Memory
 	// Allowed fails while the installation's storage format has no overflow.
 	Allowed    func() error
-	Overflowed func()       // counts a topic
-	Log        *slog.Logger // must limit repeats: a failure is logged at every check
+	Overflowed func(topic string) // reports a topic
+	Log        *slog.Logger       // must limit repeats: a failure is logged at every check
 
 	last map[string]check // by shard
 }
@@ -122,7 +122,7 @@ func (w *Watcher) tier(ctx context.Context, topics []*metadata.Topic, s *pressur
 		case err != nil:
 			return err
 		default:
-			w.Overflowed()
+			w.Overflowed(t.Name)
 			w.Log.Info("Redis is short of memory: the topic overflows to the remote tier", "topic", t.Name,
 				"bytes", sizes[t.Name].Bytes, "used", s.Used, "maxmemory", s.Limit)
 		}

@@ -56,7 +56,7 @@ func (c *cluster) Measure(context.Context, string) (*pressure.Snapshot, error) {
 
 func (c *cluster) watcher() *Watcher {
 	return &Watcher{
-		HighWater: 60, Topics: c, Memory: c, Allowed: func() error { return c.refusal }, Overflowed: func() {},
+		HighWater: 60, Topics: c, Memory: c, Allowed: func() error { return c.refusal }, Overflowed: func(string) {},
 		Log: slog.New(slog.DiscardHandler),
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/security/quota"
 	"github.com/korvet-io/korvet/internal/storage/live"
 	"github.com/korvet-io/korvet/internal/storage/lookup"
@@ -52,6 +53,8 @@ type Options struct {
 	Registry     bool      // the schema registry is served
 	MaxReads     int       // reads of records at a time
 	EventBytes   int64     // of memory for the requests that write events
+
+	Audit *audit.Log // gets the refusals, and the changes that reach neither Kafka's API nor the registry; may be nil
 
 	SQL      *engine.Engine
 	Postgres PostgresPort

@@ -61,6 +61,7 @@ func acknowledgeLosses(q *request) (*acknowledgement, error) {
 	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
 	defer cancel()
 	losses, err := q.Durability.Acknowledge(ctx, untilMs)
+	q.recordChange("acknowledge-losses", "cluster", "", err)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/web"
 )
 
@@ -25,12 +26,17 @@ func (c *Console) guard(next http.HandlerFunc) http.HandlerFunc {
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
-		switch reason := c.refusal(r); {
-		case reason == "":
+
+		reason := c.refusal(r)
+		if reason == "" {
 			next(w, r)
-		case isAPI(r):
+			return
+		}
+
+		c.opt.Audit.Record(audit.By(security.CallerFrom(r.Context()), r.Pattern).Refused(reason))
+		if isAPI(r) {
 			writeError(w, failure(http.StatusForbidden, "%s", reason))
-		default:
+		} else {
 			http.Error(w, reason, http.StatusForbidden)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/web/console/ingest"
 )
 
@@ -60,6 +61,10 @@ type request struct {
 func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (result any, err error) {
 	ctx, cancel := op.withTimeout(r.Context())
 	defer cancel()
+	if r.Method != http.MethodGet {
+		ctx = security.WithRoute(ctx, r.Pattern)
+	}
+
 	q := &request{Cluster: c.opt.Cluster(), opt: &c.opt, ctx: ctx, w: w, http: r, query: r.URL.Query(),
 		surveys: &c.surveys, events: c.events}
 	if op.anonymous {
@@ -148,6 +153,15 @@ func (q *request) cancelDuringOutage(cancel func()) {
 			}
 		}
 	}
+}
+
+// recordChange writes the audit entry of a change that the console makes itself.
+func (q *request) recordChange(action, objectType, object string, err error) {
+	e := audit.By(security.CallerFrom(q.ctx), q.http.Pattern).Changed(action, objectType, object)
+	if err != nil {
+		e = e.FailedWith("")
+	}
+	q.opt.Audit.Record(e)
 }
 
 // topic returns the topic in the path.

@@ -85,5 +85,6 @@ func stopQuery(q *request) (*result.Running, error) {
 
 	query := &list.Queries[i]
 	_, err = q.Status(q.ctx, query.Broker, stopRequest+id+" "+security.CallerFrom(q.ctx).Principal.String())
+	q.recordChange("stop", "query", id, err)
 	return query, err
 }

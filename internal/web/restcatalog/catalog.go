@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/query/caveats"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
@@ -48,6 +49,8 @@ type Settings struct {
 	Revalidate func(context.Context)
 	// Live returns the live tables. It is called only once there is a remote tier. Nil turns their namespace off.
 	Live func() LiveTables
+	// Audit gets the commits and the refusals. It may be nil.
+	Audit *audit.Log
 }
 
 // Catalog is an http.Handler. It is safe for concurrent use.
@@ -75,10 +78,12 @@ func New(s Settings, tier func() *remote.Tier, log *slog.Logger) *Catalog {
 func (c *Catalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	if err := checkOrigin(r); err != nil {
+		c.settings.Audit.Record(auditOrigin(r).Refused("the request comes from another site"))
 		c.fail(w, r, err)
 		return
 	}
 	if !c.authenticated(r) {
+		c.settings.Audit.Record(auditOrigin(r).Refused("the catalog's token is missing or wrong"))
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		c.fail(w, r, problem{
 			http.StatusUnauthorized, "NotAuthorizedException",

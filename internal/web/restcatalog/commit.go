@@ -14,8 +14,10 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/enginecommit"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
@@ -114,6 +116,14 @@ func (c *Catalog) commit(q *call, namespace, name string, ch *change) (*tables.S
 	if err != nil {
 		return nil, err
 	}
+
+	s, err := c.apply(q, tier, entry, ch)
+	c.auditCommit(q, entry, ch, s, err)
+	return s, err
+}
+
+// apply commits a change that the ACLs allow.
+func (c *Catalog) apply(q *call, tier *remote.Tier, entry metadata.Table, ch *change) (*tables.State, error) {
 	if c.settings.ReadOnly {
 		return nil, problem{
 			http.StatusForbidden, "ForbiddenException",

@@ -5,6 +5,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/security"
 )
 
 // call is a request that has matched a route.
@@ -90,6 +93,9 @@ func (c *Catalog) serve(w http.ResponseWriter, r *http.Request) error {
 				http.StatusMethodNotAllowed, "UnsupportedOperationException",
 				r.Method + " is not allowed for this path",
 			}
+		}
+		if r.Method == http.MethodPost {
+			r = r.WithContext(security.WithRoute(r.Context(), "POST "+endpoint.Catalog+"/v1/"+candidate.path))
 		}
 		return handle(c, &call{w: w, r: r, names: names})
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/web"
 )
 
@@ -43,6 +44,7 @@ type Options struct {
 	ClusterID func() string
 	Version   string // korvet's
 	Log       *slog.Logger
+	Audit     *audit.Log // gets the refusals of callers; may be nil
 }
 
 type handler struct {
@@ -92,6 +94,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (h *handler) serve(ctx context.Context, w http.ResponseWriter, r *http.Request) (any, error) {
 	if err := checkCaller(r); err != nil {
+		h.opt.Audit.Record(audit.By(security.CallerFrom(ctx), "schema registry").Refused(err.Error()))
 		return nil, err
 	}
 	q := &request{query: r.URL.Query(), body: http.MaxBytesReader(w, r.Body, maxBodyBytes)}
@@ -99,6 +102,8 @@ func (h *handler) serve(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	if err != nil {
 		return nil, err
 	}
+	ctx = security.WithRoute(ctx, q.route)
+
 	q.registry, err = h.opt.Registry()
 	if err != nil {
 		return nil, err

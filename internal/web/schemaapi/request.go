@@ -20,6 +20,7 @@ import (
 
 // request is a request that has matched a route. What the route's path lacks is zero.
 type request struct {
+	route    string // the method and the path's pattern
 	registry *registry.Registry
 	access   acl.Access
 	query    url.Values

@@ -105,6 +105,7 @@ func (h *handler) match(w http.ResponseWriter, r *http.Request, q *request) (ope
 				return nil, err
 			}
 		}
+		q.route = r.Method + " /" + route.path
 		return handle, q.parseQuery()
 	}
 	return nil, registry.Errorf(http.StatusNotFound, "The schema registry has no such path.")

@@ -4,6 +4,7 @@ package tablefiles
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"path"
@@ -18,6 +19,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
@@ -48,6 +50,8 @@ type Settings struct {
 	Observe func(operation, status string, took time.Duration)
 	Now     func() time.Time
 	Log     *slog.Logger
+	// Audit gets the requests whose credentials are refused. It may be nil.
+	Audit *audit.Log
 }
 
 // Server answers S3's HeadObject and GetObject. It is safe for concurrent use.
@@ -127,11 +131,14 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) authorize(r *http.Request) (table metadata.Table, name string, err error) {
 	g, err := s.authenticate(r)
 	if err != nil {
+		s.auditRefusal(r, security.Principal{}, err)
 		return table, "", err
 	}
 	name, inside := strings.CutPrefix(r.URL.Path, endpoint.Files+g.Folder+"/")
 	if !inside {
-		return table, "", denied("these credentials only read the files of the table that they came with")
+		err = denied("these credentials only read the files of the table that they came with")
+		s.auditRefusal(r, security.User(g.User), err)
+		return table, "", err
 	}
 	table, found := s.find(r.Context(), g.Topic, g.Folder)
 	if !found {
@@ -149,6 +156,15 @@ func (s *Server) authorize(r *http.Request) (table metadata.Table, name string, 
 		return table, "", denied(err.Error())
 	}
 	return table, name, nil
+}
+
+// auditRefusal leaves out errors that say nothing about the credentials, such as an outage.
+func (s *Server) auditRefusal(r *http.Request, user security.Principal, err error) {
+	if p, ok := errors.AsType[problem](err); ok && p.status < http.StatusInternalServerError {
+		caller := security.CallerFrom(r.Context())
+		caller.Principal = user
+		s.settings.Audit.Record(audit.By(caller, r.Method+" "+endpoint.Files).Refused(p.Message))
+	}
 }
 
 // find looks a table up, even if another broker has only just created it.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"path/filepath"
 	"regexp"
 	"slices"
 
@@ -58,6 +59,7 @@ func (s Sources) ephemeralDefaults(given []entry) []entry {
 	set("korvet.broker.rebalance-delay", "0s")
 	set("korvet.broker.group-consumer-assignment-interval-ms", "0")
 	set("korvet.log.level", "warn")
+	set(AuditFileSetting, filepath.Join(s.Ephemeral, "audit.log")) // keeps the main log quiet
 	if !s.InContainer() {
 		set("korvet.broker.host", "127.0.0.1")
 		set("korvet.http.host", "127.0.0.1")

@@ -109,6 +109,23 @@ func (r brokerRewriter) Status(ctx context.Context) (merge.RewriteStatus, error)
 	return askFor[merge.RewriteStatus](reportwire.RewritePrefix+r.name)(ctx, r.client)
 }
 
+// directRewriter records its changes in the audit log, as a broker would.
+type directRewriter struct {
+	merge.Rewriter
+	cfg *config.Config
+}
+
+func (r directRewriter) Change(ctx context.Context, cancel bool) (merge.RewriteStatus, error) {
+	action := "rewrite"
+	if cancel {
+		action = "cancel-rewrite"
+	}
+
+	status, err := r.Rewriter.Change(ctx, cancel)
+	direct.Audit(ctx, r.cfg, direct.Change(action, "table", r.Topic), err)
+	return status, err
+}
+
 func (f *rewriteFlags) applyDirectly(ctx context.Context, e *env, c *config.Config, name string) (rewriteReport, error) {
 	ctx, cancel := withOptionalTimeout(ctx, f.timeout)
 	defer cancel()
@@ -122,7 +139,7 @@ func (f *rewriteFlags) applyDirectly(ctx context.Context, e *env, c *config.Conf
 	if err != nil {
 		return rewriteReport{}, err
 	}
-	return f.apply(ctx, e, merge.Rewriter{Table: table.Table, Topic: table.Topic.Name})
+	return f.apply(ctx, e, directRewriter{merge.Rewriter{Table: table.Table, Topic: table.Topic.Name}, c})
 }
 
 func (f *rewriteFlags) apply(ctx context.Context, e *env, table rewriter) (rewriteReport, error) {

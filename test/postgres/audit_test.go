@@ -184,7 +184,7 @@ func (c auditedCluster) useHTTPPort() {
 
 	const table = "/iceberg/v1/namespaces/korvet/tables/orders"
 	c.request(200, "admin", password, "POST", table, `{"updates":[{"action":"set-properties","updates":{"a":"`+planted+`"}}]}`)
-	c.expectOnce("admin 127.0.0.1 POST /iceberg/v1/namespaces/*: commit table orders: ok * topic=orders updates=set-properties")
+	c.expectOnce("admin 127.0.0.1 POST /iceberg/v1/namespaces/*: commit table orders: ok * table_name=orders updates=set-properties")
 
 	c.request(200, "admin", password, "POST", "/api/v1/sql", `{"query":"SELECT card FROM orders WHERE card = '`+planted+`'"}`)
 	c.await("admin 127.0.0.1 POST /api/v1/sql: run query *: ok sql=SELECT card FROM orders WHERE card = ? took_ms=*")

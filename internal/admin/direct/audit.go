@@ -49,7 +49,7 @@ func AuditStart(ctx context.Context, c *config.Config, e audit.Entry) {
 }
 
 // Audit records a change that the command in ctx has made or, with an error, attempted. The error's text stays out,
-// because it may quote an argument.
+// because it may quote an argument. Without a command it does nothing: a broker records the requests that it serves.
 //
 // The entry waits in Redis for a broker. Failing that, it goes to the audit file of the settings, or else into a warning.
 // The command does not fail for it, because many commands repair a cluster that is down.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 )
@@ -55,7 +56,7 @@ func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgrade
 		return result, err
 	}
 
-	change := Change("upgrade", "cluster", "").With("from", strconv.Itoa(result.From)).With("to", strconv.Itoa(result.To))
+	change := Change("upgrade", "feature", reportwire.FormatFeature).With("to", strconv.Itoa(result.To))
 	defer func() { Audit(ctx, c, change, err) }()
 	for _, client := range []rueidis.Client{u.messages, u.meta} { // brokers act on the latter
 		if err := metadata.RaiseFormat(ctx, client, c.Namespace, installation.ClusterID); err != nil {

@@ -26,7 +26,7 @@ func TestEveryRouteIsAuditedOrKnownToNeedNoEntry(t *testing.T) {
 		SaslHandshake SaslAuthenticate`,
 		// They change nothing in korvet, which accepts at most the present state.
 		`AlterReplicaLogDirs CreateDelegationToken RenewDelegationToken ExpireDelegationToken ElectLeaders
-		AlterPartitionReassignments UpdateFeatures UnregisterBroker AddRaftVoter RemoveRaftVoter`,
+		AlterPartitionReassignments UnregisterBroker AddRaftVoter RemoveRaftVoter`,
 	}, " "))
 
 	for _, r := range declaredRoutes() {

@@ -10,10 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/security/audit"
 )
 
-// This file has the audit entries of topics, their records and settings.
+// This file has the audit entries of topics, their records and tables, and of settings and features.
 
 func createdTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
 	if req.ValidateOnly {
@@ -121,6 +122,14 @@ func editedConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg
 	if req.ValidateOnly {
 		return
 	}
+	if topic, cancel, isRewrite := reportwire.RequestedRewrite(req); isRewrite {
+		action := "rewrite"
+		if cancel {
+			action = "cancel-rewrite"
+		}
+		c.record(c.change(action, "table", topic), resp.Resources[0].ErrorCode)
+		return
+	}
 
 	for i, r := range resp.Resources {
 		var settings []settingChange
@@ -129,6 +138,20 @@ func editedConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg
 		}
 		e := c.change("alter-settings", configObjectType(r.ResourceType), r.ResourceName)
 		c.record(withSettings(e, settings, r.ErrorCode), r.ErrorCode)
+	}
+}
+
+func updatedFeatures(c *call, req *kmsg.UpdateFeaturesRequest, resp *kmsg.UpdateFeaturesResponse) {
+	if req.ValidateOnly {
+		return
+	}
+
+	for i, update := range req.FeatureUpdates {
+		code := resp.ErrorCode
+		if i < len(resp.Results) {
+			code = resp.Results[i].ErrorCode
+		}
+		c.record(c.change("upgrade", "feature", update.Feature).With("to", fmt.Sprint(update.MaxVersionLevel)), code)
 	}
 }
 

@@ -49,7 +49,7 @@ func adminRoutes(h *handlers, d *requestDecoder) []route {
 		{key: 55, min: 0, max: 2, name: "DescribeQuorum", serve: inline(d, h.cluster.describeQuorum),
 			needs: admin(acl.Describe)},
 		{key: 57, min: 0, max: 2, name: "UpdateFeatures", serve: inline(d, h.cluster.updateFeatures),
-			needs: admin(acl.Alter)},
+			needs: admin(acl.Alter), changes: audited(updatedFeatures)},
 		{key: 61, min: 0, max: 0, name: "DescribeProducers", serve: inline(d, h.logs.describeProducers),
 			needs: needs{topic: acl.Read}},
 		{key: 64, min: 0, max: 0, name: "UnregisterBroker", serve: inline(d, h.cluster.unregisterBroker),

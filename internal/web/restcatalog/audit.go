@@ -24,7 +24,7 @@ func (c *Catalog) auditCommit(q *call, entry metadata.Table, ch *change, s *tabl
 	}
 	slices.Sort(updates)
 
-	e := auditOrigin(q.r).Changed("commit", "table", entry.Name).With("topic", entry.Topic).
+	e := auditOrigin(q.r).Changed("commit", "table", entry.Topic).With("table_name", entry.Name).
 		With("updates", strings.Join(slices.Compact(updates), ","))
 	if err != nil {
 		c.settings.Audit.Record(e.FailedWith(problemOf(err).kind))

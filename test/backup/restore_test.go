@@ -84,6 +84,7 @@ func TestEverythingBesideTheRecordsIsRestoredWithDefaultSettings(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	traffic.expectAt(restored.start(), count, count)
+	restored.awaitAuditEntry(`route="korvet backup restore" action=restore object_type=cluster outcome=ok`)
 
 	if got := restored.register("Early"); got != early {
 		t.Errorf("the schema has the id %d, want %d", got, early)

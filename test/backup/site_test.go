@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -250,4 +251,9 @@ func (b *bucket) pauseAt(t *testing.T, cmd *exec.Cmd, matches func(*http.Request
 	})
 	t.Cleanup(func() { _ = resume() })
 	return resume, true
+}
+
+func (s *site) awaitAuditEntry(text string) {
+	s.Helper()
+	redistest.Eventually(s.T, "the audit entry "+text, func() bool { return strings.Contains(s.broker.Logs(), text) })
 }

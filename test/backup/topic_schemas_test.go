@@ -65,6 +65,7 @@ func TestATopicReturnsWithItsSchemas(t *testing.T) {
 	s.restoreTopic(location, "orders", "--as", "old")
 	s.expectSchemas("old-value", first, second)
 	s.expectSchemas("old-key", key)
+	s.awaitAuditEntry("action=restore object_type=topic object=old outcome=ok")
 	if got := s.registry().Compatibility(t.Context(), "old-value")[0].Level; got != sr.CompatFull {
 		t.Errorf("the subject's level is %v", got)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -123,6 +124,7 @@ func (c auditedCluster) useKafkaPort(client *kgo.Client) {
 	produce(t, client, "scratch", planted)
 	offsets := kadm.Offsets{"scratch": {0: {Topic: "scratch", At: 1, Metadata: planted}}}
 	check(t, admin.CommitAllOffsets(ctx, "billing", offsets))
+	c.useShareAndTransactionRequests(client)
 	succeeds(admin.DeleteRecords(ctx, offsets))
 	succeeds(admin.DeleteOffsets(ctx, "billing", offsets.TopicsSet()))
 	succeeds(admin.DeleteGroups(ctx, "billing"))
@@ -144,6 +146,25 @@ func (c auditedCluster) useKafkaPort(client *kgo.Client) {
 	c.await("* 127.0.0.1 *: login: denied *mechanism=*")
 }
 
+func (c auditedCluster) useShareAndTransactionRequests(client *kgo.Client) {
+	for _, req := range []kmsg.Request{
+		&kmsg.AlterShareGroupOffsetsRequest{GroupID: "queue", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+			{Topic: "scratch", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1}}},
+		}},
+		&kmsg.DeleteShareGroupOffsetsRequest{GroupID: "queue", Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: "scratch"}}},
+		&kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{
+			{ProducerID: 7, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "scratch", Partitions: []int32{0}}}},
+		}},
+	} {
+		_, err := client.Request(c.t.Context(), req)
+		check(c.t, err)
+	}
+
+	c.expectOnce("admin * AlterShareGroupOffsets: set-offsets group queue: ok client_id=kgo offsets=0:1 topic=scratch",
+		"admin * DeleteShareGroupOffsets: delete-offsets group queue: ok client_id=kgo topic=scratch",
+		"admin * WriteTxnMarkers: abort-transaction topic scratch: * partitions=0 producer_id=7")
+}
+
 func (c auditedCluster) request(status int, name, secret, method, path, body string) {
 	c.t.Helper()
 	b := c.Brokers[1]
@@ -163,7 +184,8 @@ func (c auditedCluster) request(status int, name, secret, method, path, body str
 func (c auditedCluster) useHTTPPort() {
 	// Each broker coordinates some of the groups, so some of these requests are relayed through Redis.
 	for _, group := range strings.Fields("a b c d e f g h") {
-		c.request(200, "admin", password, "POST", "/api/v1/groups/"+group+"/reset", `{"topic":"orders","strategy":"to-earliest","execute":true}`)
+		c.request(200, "admin", password, "POST", "/api/v1/groups/"+group+"/reset",
+			`{"topic":"orders","strategy":"to-earliest","execute":true}`)
 		c.expectOnce("admin 127.0.0.1 POST /api/v1/groups/{group}/reset: set-offsets group " + group + ": ok *")
 	}
 	c.request(200, "admin", password, "DELETE", "/api/v1/topics/scratch", "")

@@ -197,6 +197,9 @@ func TestAnOperatorFollowsAnOutageAndEndsIt(t *testing.T) {
 	status = p.AwaitHealthy()
 	recheck(t, p.Seeds(), "events", run)
 	eventually(t, func() error { return readNatively(t, proxy) })
+	eventually(t, func() error {
+		return contains(first.Logs()+second.Logs()+survivor.Logs(), `"korvet cluster elect" action=elect object_type=cluster outcome=ok`)
+	})
 
 	t.Log("the possible loss is reported until it is acknowledged")
 	loss := fmt.Sprintf("in the election of epoch %d", status.LossEpoch)

@@ -15,6 +15,8 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/audit"
+	"github.com/korvet-io/korvet/internal/security/audit/audittest"
 )
 
 // FuzzProduceDecode checks that kmsg accepts every request that our decoder accepts, and decodes the same values.
@@ -120,8 +122,10 @@ func fuzzedAPI(t *testing.T) (*API, *server.ConnInfo) {
 	set := DefaultSettings()
 	set.FetchMaxWait = time.Millisecond
 	groups := newFakeGroups()
+	entries, _ := audit.Open(audit.Options{Main: slog.New(slog.DiscardHandler), Observer: audittest.NoObserver{}, Now: time.Now})
 	api := New(Deps{
-		Tier: fakeTier(nil), Replicas: func() int { return 1 },
+		Audit: entries,
+		Tier:  fakeTier(nil), Replicas: func() int { return 1 },
 		Groups: groups, Offsets: fakeOffsets{groups}, GroupAdmin: fakeGroupAdmin{groups}, Configs: newFakeConfigs(),
 		Loggers: newFakeLoggers(), Users: noUsers{}, Quotas: noQuotas{},
 		Txns: transactionsFailing(txn.ErrUnknownProducer),

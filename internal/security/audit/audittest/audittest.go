@@ -24,16 +24,20 @@ type Recorder struct {
 	taken int
 }
 
-type noObserver struct{}
+// NoObserver is an audit.Observer that counts nothing.
+type NoObserver struct{}
 
-func (noObserver) EntryOmitted(string) {}
-func (noObserver) FileFailed()         {}
+// EntryOmitted does nothing.
+func (NoObserver) EntryOmitted(string) {}
+
+// FileFailed does nothing.
+func (NoObserver) FileFailed() {}
 
 // New returns a recorder, which is closed when the test ends.
 func New(t testing.TB, now func() time.Time) *Recorder {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "audit.log")
-	log, err := audit.Open(audit.Options{File: path, Main: slog.New(slog.DiscardHandler), Observer: noObserver{}, Now: now})
+	log, err := audit.Open(audit.Options{File: path, Main: slog.New(slog.DiscardHandler), Observer: NoObserver{}, Now: now})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
@@ -63,8 +64,13 @@ func (p *parts) tryInitialUsers(ctx context.Context, initial users.Initial) erro
 		return errNotCompared
 	}
 	created, err := p.users.CreateInitial(ctx, initial)
-	if created {
-		p.log.Info("created the first users", "users", strings.Join(initial.Names(), ","))
+	if !created {
+		return err
 	}
-	return err
+
+	for _, name := range initial.Names() {
+		p.audit.Record(audit.ByBroker(config.InitialUsersSetting).Changed("create", "user", name))
+	}
+	p.log.Info("created the first users", "users", strings.Join(initial.Names(), ","))
+	return nil
 }

@@ -105,7 +105,7 @@ func (p *parts) catchUp() *recovery.CatchUp {
 		Source: recovery.NewSource(&p.cfg, p.tier.Settings, p.tier.Store),
 		Target: recovery.Target{Metadata: restorer(p.redis), Messages: p.localStore},
 		Live:   p.store, Schemas: p.schemas, ClusterID: installation.ClusterID, Generation: installation.Generation,
-		Log: p.log.With(componentKey, "metadata"),
+		Log: p.log.With(componentKey, "metadata"), Audit: p.audit,
 	}
 	c.Schema = p.store.Schema()
 	if p.guards.messages != p.guards.metadata {

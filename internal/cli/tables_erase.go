@@ -131,7 +131,7 @@ func (f *eraseFlags) run(ctx context.Context, e *env, name string) error {
 	decoder.UseSubjects(registry, target.Topic.Name, target.Topic.Config.Subjects())
 
 	f.options.Searches = f.searches(decoder)
-	change := direct.Change("erase", "table", name) // without the searches, which name what is to be erased
+	change := direct.Change("erase", "table", target.Topic.Name) // without the searches, which name what is to be erased
 	direct.AuditStart(ctx, c, change)
 	report, err := target.Run(ctx, f.options)
 	direct.Audit(ctx, c, change, err)

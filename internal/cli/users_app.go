@@ -78,7 +78,7 @@ func (f *appFlags) run(ctx context.Context, e *env, typedName string) error {
 		if err != nil {
 			return err
 		}
-		granted, err := f.create(ctx, client, settings, bindings)
+		granted, err := f.create(ctx, e, client, settings, bindings)
 		if err != nil {
 			return fmt.Errorf("create-app %s: %w", f.app.Name, err)
 		}
@@ -121,7 +121,7 @@ func (f *appFlags) settings(ctx context.Context, e *env, client *kgo.Client) (cl
 
 // create writes the files before the user exists, so that a taken folder cannot leave a user whose password nobody has.
 func (f *appFlags) create(
-	ctx context.Context, client *kgo.Client, settings clientconfig.Application, bindings []acl.Binding,
+	ctx context.Context, e *env, client *kgo.Client, settings clientconfig.Application, bindings []acl.Binding,
 ) ([]acl.Binding, error) {
 	var files []setup.File
 	if f.dir != "" {
@@ -132,7 +132,8 @@ func (f *appFlags) create(
 		return nil, err
 	}
 
-	granted, err := useradmin.CreateApplication(ctx, useradmin.Broker{Client: client}, settings.User, settings.Password, bindings)
+	broker := useradmin.Broker{Client: client}
+	granted, err := useradmin.CreateApplication(ctx, broker, settings.User, settings.Password, bindings, e.warn)
 	if err != nil {
 		return nil, errors.Join(err, written.Undo())
 	}

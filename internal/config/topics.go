@@ -53,8 +53,9 @@ var topicFields = []topicField{
 	{name: "retention-time", doc: "Default `retention.ms`, as a duration. -1 means no limit.",
 		set: patternTime("retention.ms", -1)},
 	{name: "table-retention-time",
-		doc: "`remote.storage.iceberg.retention.ms` of new topics, as a duration. -1 means no limit. It is left out " +
-			"for a compacted topic, a mirror, and a topic that keeps its records for longer.",
+		doc: "`remote.storage.iceberg.retention.ms` of topics that get a table from now on, and of mirrors at their " +
+			"cutover, as a duration. -1 means no limit. It is left out for a compacted topic, and for one that keeps its " +
+			"records for longer.",
 		set: patternTime(topicconfig.TableRetention, -1)},
 	{name: "retention-bytes", doc: "Default `retention.bytes`. -1 means no limit.",
 		set: patternBytes("retention.bytes", -1, math.MaxInt64)},

@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
+	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
@@ -30,6 +31,7 @@ type CatchUp struct {
 	Schemas               *schemastore.Store
 	ClusterID, Generation string
 	Log                   *slog.Logger
+	Audit                 *audit.Log
 	// TableAhead means that a table was seen with later settings than Redis, which the backup may lack too.
 	TableAhead bool
 }
@@ -100,6 +102,7 @@ func (c *CatchUp) Run(ctx context.Context, answered func()) (Outcome, error) {
 	// might never be repeated, and the next backup would lack its data.
 	if err == nil && a.behindBackup() {
 		err = a.backupRedis().CaughtUp(ctx, c.Generation, a.progress.Number, a.saved.Number)
+		a.audit("restore", "recovery-file", a.savedAt)
 	}
 
 	outcome.Compared = errSchemas == nil && a.examined
@@ -305,6 +308,11 @@ func (a *attempt) note(fix, format string, args ...any) {
 	if len(a.notes) < maxNotes {
 		a.notes = append(a.notes, recoveryfile.Note{Problem: problem, Fix: fix})
 	}
+}
+
+// audit records a change that the broker makes, because Redis has forgotten it.
+func (a *attempt) audit(action, objectType, object string) {
+	a.Audit.Record(audit.ByBroker("rewind").Changed(action, objectType, object))
 }
 
 // maxNotes bounds the report in Redis. The log has all notes.

@@ -83,6 +83,7 @@ func (a *attempt) createTopic(ctx context.Context, v *versions, id uuid.UUID) er
 		}
 	}
 	a.Log.Warn("restored a topic that Redis had forgotten", "topic", v.name, "id", id, "table", t.Table.Location)
+	a.audit("restore", "topic", v.name)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/security/audit/audittest"
 )
 
 func (w *fixture) require(err error) {
@@ -60,11 +61,18 @@ func TestATopicIsDeletedAgainOnlyIfItsTableWasDeletedOnPurpose(t *testing.T) {
 		}
 	}
 
+	audited := audittest.New(t, time.Now)
+	c.Audit = audited.Log
 	w.redis.Do("CONFIG", "SET", "maxmemory", "1")
 	_, err := c.Run(t.Context(), func() {})
 	w.require(err)
 
+	got := strings.Join(audited.Take(), "\n")
 	for name, one := range cases {
+		if strings.Contains(got, "delete topic "+name) == one.stays {
+			t.Errorf("topic %s: the audit log has %q", name, got)
+		}
+
 		_, err := c.Live.Topics.TopicByID(t.Context(), entries[name].TopicID)
 		if (err == nil) != one.stays {
 			t.Errorf("topic %s: %v; want it to stay: %t", name, err, one.stays)

@@ -238,8 +238,12 @@ func (v *versions) tableOf(id uuid.UUID) (found *remote.Found) {
 }
 
 func (a *attempt) deleteTopic(ctx context.Context, t *metadata.Topic) error {
-	if err := a.Live.Topics.DeleteAgain(ctx, t); !errors.Is(err, metadata.ErrUnknownTopic) {
-		return err
+	err := a.Live.Topics.DeleteAgain(ctx, t)
+	if errors.Is(err, metadata.ErrUnknownTopic) {
+		return nil
 	}
-	return nil
+	if err == nil {
+		a.audit("delete", "topic", t.Name)
+	}
+	return err
 }

@@ -42,6 +42,14 @@ func TestTheRowsOfANewTopicOutliveItsRecords(t *testing.T) {
 		return err
 	})
 	s.Expect("korvet sql --csv 'SELECT city FROM trips'", "Rome")
+
+	// Only an explicit value removes a pinned one, so only that is reported as a loss.
+	const alter = "korvet topics alter trips --dry-run --json "
+	program.Await(t, func() error {
+		_, err := s.Try(alter + "--config remote.storage.iceberg.retention.ms=-2 | grep history")
+		return err
+	})
+	s.Run("! " + alter + "--delete-config remote.storage.iceberg.retention.ms | grep history")
 }
 
 func TestUsersFromInitSurviveARestartAndTheLossOfRedis(t *testing.T) {
@@ -49,6 +57,7 @@ func TestUsersFromInitSurviveARestartAndTheLossOfRedis(t *testing.T) {
 	s := initialized.Start(t, "--store file://"+t.TempDir())
 	s.Run(`korvet topics create orders; korvet users create-app shop --read orders --dir shop
 		echo second > second; korvet users set-password admin --password-file second`)
+	s.Expect("korvet users create-app shop-eu --read orders 2>&1", "User:shop-eu and User:shop can use some of the same groups")
 	checkLogins := func() {
 		t.Helper()
 		s.Refuse("korvet topics list", "uthentication")

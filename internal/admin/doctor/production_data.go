@@ -108,10 +108,14 @@ func (l *checklist) retention(_ context.Context, c Check) []Finding {
 
 func (l *checklist) producers(_ context.Context, c Check) []Finding {
 	findings := l.eachBroker(c, func(broker string, s metadata.Safeguards) []Finding {
-		if s.UnsafeTopic == "" || l.hides(s.UnsafeTopic) {
+		topic := s.UnsafeTopic
+		if topic == "" {
 			return nil
 		}
-		return []Finding{c.Warn(broker+" has got records without acks=all or idempotence, most recently for "+s.UnsafeTopic,
+		if l.hides(topic) {
+			topic = "a topic that ACLs hide from you"
+		}
+		return []Finding{c.Warn(broker+" has got records without acks=all or idempotence, most recently for "+topic,
 			"set enable.idempotence=true in that topic's producers")}
 	})
 	return c.orPass(findings, "no broker has got records without them in the last hour")

@@ -3,6 +3,7 @@ package topics
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -21,6 +22,7 @@ type HistoryLoss struct {
 	Partly bool `json:"partly,omitempty" doc:"Some of these rows may stay."`
 
 	retentionMs int64 // the table's retention before the operation
+	pinned      bool  // that retention is from a pattern, and stays if the setting is deleted
 }
 
 // Warning describes the loss at a topic.
@@ -87,6 +89,7 @@ func parseHistory(configs []kmsg.DescribeConfigsResponseResourceConfig) *History
 		case c.Value == nil:
 		case c.Name == topicconfig.TableRetention:
 			loss.retentionMs, _ = strconv.ParseInt(*c.Value, 10, 64) // the broker has validated it
+			loss.pinned = c.Source == kmsg.ConfigSourceDefaultConfig && loss.retentionMs != -2
 		case c.Name == historywire.Name:
 			if err := json.Unmarshal([]byte(*c.Value), &loss.History); err != nil {
 				loss.History = historywire.History{Unknown: true}
@@ -106,6 +109,12 @@ func HistoryLostByAlter(
 	}
 
 	all := HistoryLostByDelete(ctx, client, names)
+	keepingPins := slices.DeleteFunc(slices.Clone(changes), func(c kadm.AlterConfig) bool {
+		return c.Op == kadm.DeleteConfig && c.Name == topicconfig.TableRetention
+	})
+	if _, stillLimited := historyLimit(keepingPins); !stillLimited {
+		maps.DeleteFunc(all, func(_ string, loss *HistoryLoss) bool { return loss.pinned })
+	}
 	if retentionMs == 0 {
 		return all
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -71,10 +72,15 @@ func patternOf(resource acl.ResourceType, name string) acl.Pattern {
 	return acl.Pattern{Resource: resource, Type: acl.Literal, Name: name}
 }
 
+// ErrMayExist means that the request to create an application's user has failed, and may have taken effect.
+var ErrMayExist = errors.New("the user may exist: check with 'korvet users list', and delete it before you try again")
+
 // CreateApplication adds a user and its ACLs, and returns all ACLs that name it: a deleted user's stay in force.
 //
 // The user comes last, so that the operation can be repeated after any failure that leaves it out.
-func CreateApplication(ctx context.Context, b Broker, name, password string, bindings []acl.Binding) ([]acl.Binding, error) {
+func CreateApplication(
+	ctx context.Context, b Broker, name, password string, bindings []acl.Binding, warn func(string),
+) ([]acl.Binding, error) {
 	credentials, err := users.SetDefaultPassword(name, password)
 	if err != nil {
 		return nil, err
@@ -96,10 +102,37 @@ func CreateApplication(ctx context.Context, b Broker, name, password string, bin
 	}
 	all, err := acladmin.List(ctx, b.Client, []acl.Filter{{
 		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-		Principal: new(units.UserPrefix + name), Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
 	}})
 	if err != nil {
 		return nil, err
 	}
-	return all, Create(ctx, b, name, credentials)
+
+	if err := apply(ctx, b, name, credentials); err != nil {
+		return nil, errors.Join(err, ErrMayExist)
+	}
+	for _, other := range rivals(bindings, all) {
+		warn(fmt.Sprintf("%s and %s can use some of the same groups or transactional ids, and so disturb each other: "+
+			"narrow their ACLs with 'korvet acls'", bindings[0].Principal, other))
+	}
+	return slices.DeleteFunc(all, func(b acl.Binding) bool { return b.Principal != units.UserPrefix+name }), nil
+}
+
+// rivals returns the other principals that may use one of the groups or transactional ids of some ACLs, as the
+// application shop may use those of shop-eu.
+func rivals(own, all []acl.Binding) (principals []string) {
+	covers := func(a, b acl.Pattern) bool {
+		return a.Resource == b.Resource && (a.Name == b.Name || (a.Type == acl.Prefixed && strings.HasPrefix(b.Name, a.Name)))
+	}
+	for _, theirs := range all {
+		for _, ours := range own {
+			competes := theirs.Resource != acl.Topic && theirs.Permission == acl.Allow && theirs.Operation == ours.Operation
+			overlaps := covers(ours.Pattern, theirs.Pattern) || covers(theirs.Pattern, ours.Pattern)
+			if competes && overlaps && theirs.Principal != ours.Principal {
+				principals = append(principals, theirs.Principal)
+			}
+		}
+	}
+	slices.Sort(principals)
+	return slices.Compact(principals)
 }

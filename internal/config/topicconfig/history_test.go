@@ -188,7 +188,17 @@ func TestAPatternsTableRetentionIsStoredWithTopicsThatCanHaveIt(t *testing.T) {
 	if e := other.Effective("t", altered); err != nil || !e.KeepsHistory || fmt.Sprint(e.TableRetentionMs) != year {
 		t.Errorf("after a change: %v (%v)", altered, err)
 	}
-	if s.Effective("older", tieredWith()).KeepsHistory {
-		t.Error("an existing topic has inherited the retention")
+
+	setting, _ := s.Setting(TableRetention)
+	older, err := s.Alter("older", tieredWith(), tieredWith(retentionMs, "3600000"))
+	if shown := s.Shown("older", older, setting)[0].Value; err != nil || s.Effective("older", older).KeepsHistory || shown != likeLog {
+		t.Errorf("an existing topic has %v, and shows %s (%v)", older, shown, err)
+	}
+
+	for _, old := range []map[string]string{{remoteStorageEnable: "false"}, tieredWith(MirrorEnable, "true")} {
+		own, err := s.Alter("t", old, tieredWith())
+		if err != nil || own[TableRetention] != year {
+			t.Errorf("%v has become %v (%v)", old, own, err)
+		}
 	}
 }

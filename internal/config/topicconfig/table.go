@@ -170,7 +170,7 @@ func table() []Setting {
 			Choices: []string{"raw", "schema"},
 			Doc: "`schema` also [decodes keys](../guides/schemas.md#columns-from-schemas) with their registered schemas, into the " +
 				"column `decoded_key`."},
-		{Name: TableRetention, Type: Long, Default: likeLog, Product: true, Effect: Active, check: atLeast(-2),
+		{Name: TableRetention, Type: Long, Default: likeLog, Product: true, AtCreation: true, Effect: Active, check: atLeast(-2),
 			Doc: "How long rows [stay in the table](../guides/retention.md#a-table-that-outlives-the-log) after " +
 				"their append: at least `retention.ms`. -2 removes them with the log, and -1 is no limit."},
 		{Name: targetLagMs, Type: Long, Default: "-1", Product: true, Effect: Active, check: or("-1", atLeast(1000)),

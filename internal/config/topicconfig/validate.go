@@ -30,7 +30,7 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	s.enableTierIfShared(topic, own, s.value(topic, own, storageLayout))
 	s.defaultTargetLag(topic, own, nil)
 	s.defaultColumnPrefix(topic, own, nil)
-	s.defaultTableRetention(topic, own)
+	s.defaultTableRetention(topic, own, nil)
 	recordPins(own, given)
 	return own, s.checkConsistency(topic, own, nil)
 }
@@ -87,6 +87,7 @@ func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]
 	s.enableTierIfShared(topic, own, requested)
 	s.defaultTargetLag(topic, own, old)
 	s.defaultColumnPrefix(topic, own, old)
+	s.defaultTableRetention(topic, own, old)
 	recordPins(own, wanted)
 	return own, s.checkConsistency(topic, own, old)
 }

@@ -122,7 +122,7 @@ func editedConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg
 	if req.ValidateOnly {
 		return
 	}
-	if topic, cancel, isRewrite := reportwire.RequestedRewrite(req); isRewrite {
+	if topic, cancel, isRewrite := reportwire.RequestedRewrite(req); isRewrite && !c.isRelayed() {
 		action := "rewrite"
 		if cancel {
 			action = "cancel-rewrite"

@@ -33,8 +33,10 @@ type Commands interface {
 // servesCommands is false for the console's relay. It passes on the names of settings as its users type them, and has
 // no connection that a job could end with.
 func (c *call) servesCommands(commands Commands) bool {
-	return commands != nil && c.req.Conn.Listener != metadata.RelayListener
+	return commands != nil && !c.isRelayed()
 }
+
+func (c *call) isRelayed() bool { return c.req.Conn.Listener == metadata.RelayListener }
 
 // commandContext ends early if the broker stops, which would otherwise wait for the command.
 func (c *call) commandContext() (context.Context, context.CancelFunc) {

@@ -58,7 +58,8 @@ func differences(from, to migrate.Settings, overrides []string) (changes map[str
 	changes = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(from.Values)) {
 		value := from.Values[name]
-		own := slices.Contains(from.Own, name)
+		pinnedHistory := name == topicconfig.TableRetention && topicconfig.WantsHistory(from.Values)
+		own := slices.Contains(from.Own, name) || pinnedHistory
 		have, known := to.Values[name]
 		local := slices.ContainsFunc(localSettings, func(p string) bool { return strings.HasPrefix(name, p) })
 		ownOnlyAtSource := own && !slices.Contains(to.Own, name)

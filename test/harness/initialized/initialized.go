@@ -32,7 +32,7 @@ func Start(t *testing.T, flags string) *Server {
 	if err := os.Symlink(harness.Binary(t), filepath.Join(bin, "korvet")); err != nil {
 		t.Fatal(err)
 	}
-	s.env = []string{"HOME=" + s.Dir, "PATH=" + bin + ":" + os.Getenv("PATH"), "KORVET_SQL_DUCKDB_DIR=" + harness.InstalledDuckDB(t)}
+	s.env = []string{"LANG=C.UTF-8", "HOME=" + s.Dir, "PATH=" + bin + ":" + os.Getenv("PATH"), "KORVET_SQL_DUCKDB_DIR=" + harness.InstalledDuckDB(t)}
 
 	httpPort := redistest.FreePort(t)
 	s.HTTP = fmt.Sprint("https://localhost:", httpPort)

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backup/topicrestore"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/setup"
 	"github.com/korvet-io/korvet/internal/util/shellword"
 )
 
@@ -121,7 +124,8 @@ func changedSettings(original map[string]string, present *config.Values) (change
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(original)) {
-		if now[name] != original[name] && !placesInstallation.MatchString(name) {
+		onlyMoved := config.TakesPath(name) && now[name] != ""
+		if now[name] != original[name] && !onlyMoved && !placesInstallation.MatchString(name) {
 			changed = append(changed, name+"="+original[name])
 		}
 	}
@@ -132,6 +136,13 @@ func (f *restoreFlags) printRestored(e *env, c *config.Config, r *direct.Restore
 	fmt.Fprintf(e.out, "Restored the state of %s to %s: %s.\n", when(r.Time.UnixMilli()), r.DataDir, backupContent(r.Summary))
 	if r.Store != "" {
 		fmt.Fprintf(e.out, "The tables are in %s.\n", r.Store)
+	}
+
+	if c.Login.InitialUsersFile != "" {
+		settings := cmp.Or(f.findFile(e), config.DefaultFile)
+		fmt.Fprintf(e.out, "The users have the backup's passwords. If these settings are from a new 'korvet init', "+
+			"give the administrator its password once the broker runs:\n  korvet users set-password %s --password-file %s --config %s\n",
+			setup.AdminUser, shellword.Quote(filepath.Join(filepath.Dir(settings), setup.PasswordFile)), shellword.Quote(settings))
 	}
 
 	switch {

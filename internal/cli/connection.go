@@ -166,8 +166,10 @@ func (f *connectionFlags) defineSecurity(flags *pflag.FlagSet, prefix, usagePref
 }
 
 // hasSecurity reports whether any flag of defineSecurity is set.
-func (f *connectionFlags) hasSecurity() bool {
-	return f.commandConfig != "" || f.namesProfile() || f.tls || f.values != [len(securityFlags)]string{}
+func (f *connectionFlags) hasSecurity() bool { return f.namesProfile() || f.hasFlagsBesideProfile() }
+
+func (f *connectionFlags) hasFlagsBesideProfile() bool {
+	return f.commandConfig != "" || f.tls || f.values != [len(securityFlags)]string{}
 }
 
 // inFlags reports whether the command line itself names a broker, or says how to connect to one.
@@ -179,6 +181,9 @@ func (f *connectionFlags) connect(ctx context.Context, clientID string, more ...
 		return nil, usageError{f.invalid}
 	}
 	options, err := f.properties.Options(ctx, f.protocol)
+	if err != nil && f.profile != nil && !f.hasFlagsBesideProfile() {
+		err = fmt.Errorf("%w (profile %s: change it with 'korvet profile set %[2]s')", err, f.profile.Name)
+	}
 	if err != nil {
 		return nil, usageError{err}
 	}

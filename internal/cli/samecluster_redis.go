@@ -48,7 +48,11 @@ func (f *redisFlags) checkRedis(e *env, c *config.Config, named *connectionFlags
 		return checkStoppedDirectory(ctx, named)
 	}
 
-	brokers, found, _ := direct.Brokers(ctx, c) // the command itself reports a Redis that cannot be read
+	brokers, found, err := direct.Brokers(ctx, c) // the command itself reports a Redis that cannot be read
+	if err != nil && f.usesDefaults(e) {
+		e.warn("this command needs a broker's settings, and a profile or an address is not enough: " +
+			"run it on a broker's machine, or give --config")
+	}
 	if found.Cluster == "" {
 		return nil
 	}

@@ -25,8 +25,9 @@ func newUsers(e *env) *cobra.Command {
 
 With --redis-uri, --config or a --korvet.* setting, the commands change Redis directly, which needs neither a broker nor a
 login. With --bootstrap-server, --profile or a TLS or SASL flag they go through a broker. Without any of these they use
-the Redis that korvet.yml or the environment names, or else the broker in KORVET_BOOTSTRAP_SERVER or the current
-profile, the Redis in /etc/korvet/korvet.yml, or the broker on localhost:9092.`,
+the Redis or the peers whose address is in korvet.yml or the environment, or else the broker in KORVET_BOOTSTRAP_SERVER
+or the current profile, the Redis of this machine's settings, or the broker on localhost:9092. If you are locked out,
+give --config on a broker's machine.`,
 		Example: `  korvet users create admin --password-stdin --redis-uri redis://localhost:6379 < admin.password
   korvet users list --bootstrap-server broker:9092 --command-config admin.properties`,
 		Args: noArgs,

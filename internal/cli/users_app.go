@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -82,8 +83,19 @@ func (f *appFlags) run(ctx context.Context, e *env, typedName string) error {
 		if err != nil {
 			return fmt.Errorf("create-app %s: %w", f.app.Name, err)
 		}
+		f.warnOfMissingTopics(ctx, e, client)
 		return f.print(e, settings, granted)
 	})
+}
+
+// warnOfMissingTopics says nothing if the topics cannot be listed.
+func (f *appFlags) warnOfMissingTopics(ctx context.Context, e *env, client *kgo.Client) {
+	existing, err := kadm.NewClient(client).ListTopics(ctx)
+	for _, topic := range f.app.Topics() {
+		if err == nil && !strings.HasSuffix(topic, acl.Wildcard) && !existing.Has(topic) {
+			e.warn(fmt.Sprintf("the topic %s does not exist, and the application cannot create it", topic))
+		}
+	}
 }
 
 // settings asks the cluster for its own addresses, since the administrator may reach it as localhost.

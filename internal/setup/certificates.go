@@ -65,7 +65,7 @@ func (p *Plan) useCertificates(o *Options) (certifier, error) {
 	own := o.Certificates
 	count := len(own.Certificates)
 	if count != len(own.Keys) || (count != 1 && count != len(o.machineNames())) {
-		return nil, errors.New("give one certificate with its key, or for a cluster one of each for every machine")
+		return nil, errors.New("give --cert-file and --key-file once each, or for a cluster once for every machine")
 	}
 	roots, trust, err := p.useAuthority(o)
 	if err != nil {

@@ -3,6 +3,7 @@ package documents
 import (
 	"crypto/tls"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func TestSecurityGuide(t *testing.T) {
 
 	setUp, start, _ := strings.Cut(steps.Next(t, "korvet init server"), "\n")
 	m.run(t, setUp)
-	m.start(t, "korvet server")
+	m.start(t, "korvet server > korvet.log 2>&1")
 	_, await, _ := strings.Cut(start, "\n")
 	m.run(t, await)
 
@@ -29,6 +30,10 @@ func TestSecurityGuide(t *testing.T) {
 	want := regexp.MustCompile("(?s)```text\n(.*?)```").FindStringSubmatch(page)[1]
 	if got := m.run(t, steps.Next(t, "korvet produce")); !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s\nwhich should end with\n%s", got, want)
+	}
+
+	if log := read(t, filepath.Join(m.dir, "korvet.log")); strings.Contains(log, "audit=refusal") {
+		t.Errorf("the application was refused something:\n%s", log)
 	}
 
 	before, err := m.certificateSerial()

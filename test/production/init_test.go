@@ -2,6 +2,7 @@ package production
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/korvet-io/korvet/test/harness/initialized"
@@ -50,6 +51,26 @@ func TestTheRowsOfANewTopicOutliveItsRecords(t *testing.T) {
 		return err
 	})
 	s.Run("! " + alter + "--delete-config remote.storage.iceberg.retention.ms | grep history")
+}
+
+// The old folder has gone with its machine, so the restored users do not have the new folder's password.
+func TestABackupIsRestoredIntoANewFolderFromInit(t *testing.T) {
+	t.Parallel()
+	backups := t.TempDir()
+	old := initialized.Start(t, "")
+	old.Run("korvet topics create orders; echo hello | korvet produce orders; korvet backup create " + backups)
+	old.Stop()
+
+	s := initialized.Start(t, "")
+	s.Stop()
+	out := s.Run("rm -r data; korvet backup restore " + backups + " 2>&1")
+	if strings.Contains(out, "warning") {
+		t.Errorf("the settings differ only in their folder and ports: %s", out)
+	}
+
+	s.Launch()
+	s.Run(regexp.MustCompile(`korvet users set-password .*`).FindString(out))
+	s.Expect("korvet consume orders --exit-at-end", "hello")
 }
 
 func TestUsersFromInitSurviveARestartAndTheLossOfRedis(t *testing.T) {

@@ -57,9 +57,15 @@ func (a Application) ACLs() (_ []acl.Binding, warnings []string, _ error) {
 	}
 	allow(acl.Write, acl.Topic, a.Write)
 	allow(acl.Read, acl.Topic, a.Read)
+	allow(acl.DescribeConfigs, acl.Topic, a.Topics()) // Many clients ask, and would fill the audit log with refusals.
 	allow(acl.Read, acl.Group, groups)
 	allow(acl.Write, acl.TransactionalID, transactionalIDs)
 	return acladmin.Parse(bindings)
+}
+
+// Topics returns those that the application writes or reads, in order.
+func (a Application) Topics() []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Write, a.Read))))
 }
 
 // ownNames does not give the application shop the groups of the application shopping.
@@ -90,7 +96,7 @@ func CreateApplication(
 		return nil, err
 	}
 	if existing[name] != nil {
-		return nil, ErrExists
+		return nil, fmt.Errorf("%w: change its rights with 'korvet acls add'", ErrExists)
 	}
 
 	_, err = acladmin.Create(ctx, b.Client, bindings)

@@ -82,7 +82,7 @@ func (f *renewFlags) run(e *env) (err error) {
 }
 
 func (f *renewFlags) chooseDir(e *env) string {
-	if _, err := os.Stat(setup.AdminFolder); f.dir != "" || err == nil {
+	if f.dir != "" || setup.HasAuthority(".") {
 		return filepath.Clean(f.dir)
 	}
 	if service := e.service(); service != nil {

@@ -66,6 +66,12 @@ func Renew(dir string, moreHosts []string, now time.Time, warn func(string)) (re
 	return renewed, nil
 }
 
+// HasAuthority reports whether korvet init has created an authority in a folder.
+func HasAuthority(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, authorityKeyFile))
+	return err == nil
+}
+
 func loadAuthority(dir string) (*authority.Authority, error) {
 	key, err := secretfile.Read(filepath.Join(dir, authorityKeyFile))
 	if errors.Is(err, fs.ErrNotExist) {

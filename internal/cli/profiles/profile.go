@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -58,14 +57,12 @@ func (s Store) Load(name string, warn func(string)) (p Profile, err error) {
 	if unknown := len(slices.DeleteFunc(names, usedProperty.MatchString)); unknown > 0 { // one may be a stray password
 		warn(fmt.Sprintf("%s has unknown properties, which are ignored: see 'korvet profile show %s'", path, name))
 	}
-	s.resolvePaths(p.Properties, s.dir)
-	return p, nil
+	return p, s.resolvePaths(p.Properties, s.dir)
 }
 
 // Save creates or replaces a profile, and returns its file. It leaves out the properties that korvet does not use.
 func (s Store) Save(p Profile) (string, error) {
-	dir, err := os.Getwd()
-	if err = cmp.Or(CheckName(p.Name), err); err != nil {
+	if err := CheckName(p.Name); err != nil {
 		return "", err
 	}
 	properties := clientconfig.Properties{}
@@ -76,7 +73,9 @@ func (s Store) Save(p Profile) (string, error) {
 	}
 	delete(properties, "metadata.broker.list")
 	properties["bootstrap.servers"], properties["security.protocol"] = p.Bootstrap, p.Protocol.String()
-	s.resolvePaths(properties, dir)
+	if err := s.resolvePaths(properties, "."); err != nil {
+		return "", err
+	}
 	text, err := properties.Encode()
 	if err != nil {
 		return "", err
@@ -85,8 +84,9 @@ func (s Store) Save(p Profile) (string, error) {
 	return path, s.write(path, text)
 }
 
-// resolvePaths makes the paths of files absolute, so that they hold in any working directory.
-func (s Store) resolvePaths(properties clientconfig.Properties, dir string) {
+// resolvePaths makes the paths of files absolute, so that they hold in any working directory. It needs the present one
+// only for a relative path, because the user behind sudo may have no access to it.
+func (s Store) resolvePaths(properties clientconfig.Properties, dir string) error {
 	for name, value := range properties {
 		path, isURL := strings.CutPrefix(value, "file:")
 		isTokenFile := name == clientconfig.TokenEndpoint && isURL
@@ -94,12 +94,18 @@ func (s Store) resolvePaths(properties clientconfig.Properties, dir string) {
 		if !isPath || path == "" || filepath.IsAbs(path) {
 			continue
 		}
-		absolute := filepath.Join(dir, path)
+
+		meant := filepath.Join(dir, path)
 		if rest, ok := strings.CutPrefix(path, "~/"); ok {
-			absolute = filepath.Join(s.home, rest)
+			meant = filepath.Join(s.home, rest)
+		}
+		absolute, err := filepath.Abs(meant)
+		if err != nil {
+			return err
 		}
 		properties[name] = strings.TrimSuffix(value, path) + absolute
 	}
+	return nil
 }
 
 // Masked returns the properties without their secrets.

@@ -164,7 +164,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon or cannot be reloaded."
-          description: Replace its files.
+          description: Replace its files, or run 'korvet certificates renew' if they are from 'korvet init'.
       - alert: KorvetKeytabUnreadable
         expr: korvet_keytab_reload_failed == 1
         for: 15m

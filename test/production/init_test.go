@@ -76,9 +76,9 @@ func TestABackupIsRestoredIntoANewFolderFromInit(t *testing.T) {
 func TestUsersFromInitSurviveARestartAndTheLossOfRedis(t *testing.T) {
 	t.Parallel()
 	s := initialized.Start(t, "--store file://"+t.TempDir())
-	s.Run(`korvet topics create orders; korvet users create-app shop --read orders --dir shop
-		echo second > second; korvet users set-password admin --password-file second`)
+	s.Run(`korvet topics create orders; korvet users create-app shop --read orders --dir shop`)
 	s.Expect("korvet users create-app shop-eu --read orders 2>&1", "User:shop-eu and User:shop can use some of the same groups")
+	s.Run("echo second > second; korvet users set-password admin --password-file second")
 	checkLogins := func() {
 		t.Helper()
 		s.Refuse("korvet topics list", "uthentication")

@@ -38,18 +38,31 @@ func largeFetch(job *harness.Job) []byte {
 	return kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)
 }
 
+// maxDataMB is a little above Go's soft memory limit, which is 560 MB with the default budget.
+const maxDataMB = 600
+
+// checkPeakMemory leaves out the pages of the program itself. They are no part of the budget, and grow with its code.
 func checkPeakMemory(t *testing.T, b *harness.Broker) {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", b.Pid()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
-	var kib int
-	if _, err := fmt.Sscan(rest, &kib); err != nil || kib>>10 >= 700 {
-		t.Errorf("peak memory is not below 700 MB; error %v", err)
+	megabytes := func(field string) int {
+		_, rest, _ := strings.Cut(string(status), field+":")
+		var kib int
+		if _, err := fmt.Sscan(rest, &kib); err != nil {
+			t.Fatalf("read %s: %v", field, err)
+		}
+		return kib >> 10
 	}
-	t.Logf("peak memory: %d MB", kib>>10)
+
+	program := megabytes("RssFile")
+	data := megabytes("VmHWM") - program
+	if data >= maxDataMB {
+		t.Errorf("peak memory is not below %d MB", maxDataMB)
+	}
+	t.Logf("peak memory: %d MB, and %d MB of the program", data, program)
 }
 
 func TestStalledClientsNeitherExhaustMemoryNorStarveOthers(t *testing.T) {

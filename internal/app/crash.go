@@ -14,7 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/crash"
+	"github.com/korvet-io/korvet/internal/operations/recovery/crash"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )

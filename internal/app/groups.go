@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/streams"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"

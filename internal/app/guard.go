@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/tornwrite"
 	"github.com/korvet-io/korvet/internal/util/wait"

@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
 )
 
 // errLost marks a Redis that lacks data which the object store shows that it had.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/erasure"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/cleanup"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
+	"github.com/korvet-io/korvet/internal/operations/erasure"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )

@@ -15,8 +15,9 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/crash"
-	"github.com/korvet-io/korvet/internal/recovery/rewind"
+	"github.com/korvet-io/korvet/internal/operations/recovery/crash"
+	"github.com/korvet-io/korvet/internal/operations/recovery/rewind"
+	"github.com/korvet-io/korvet/internal/operations/tiermove"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
@@ -34,7 +35,6 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/segmentevents"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
-	"github.com/korvet-io/korvet/internal/tiermove"
 )
 
 // parts holds the components that are created once Redis is reachable, and that both a broker and a worker use.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 )
 
 const (

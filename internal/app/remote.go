@@ -11,8 +11,8 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery"
-	"github.com/korvet-io/korvet/internal/recovery/rewind"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery/rewind"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 )
 
 // guardStore returns a store that counts as unavailable while an empty one stands in its place, and that refuses

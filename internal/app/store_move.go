@@ -9,7 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
-	"github.com/korvet-io/korvet/internal/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tiermove"
 )
 
 // openFollower fails if the tier has moved to another store than the settings name. If it has moved to theirs, the

@@ -8,7 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"

@@ -11,11 +11,11 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
-	"github.com/korvet-io/korvet/internal/backup"
-	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/backup"
+	"github.com/korvet-io/korvet/internal/operations/backup/repository"
+	"github.com/korvet-io/korvet/internal/operations/tiermove"
 )
 
 var errInterrupted = errors.New("the command was interrupted: repeat it to continue")

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/operations/backup/repository"
 )
 
 const backupIDHelp = "the backup's `id`, as 'korvet backup list' shows it (default the newest)"

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/backup"
-	"github.com/korvet-io/korvet/internal/backup/topicrestore"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/operations/backup"
+	"github.com/korvet-io/korvet/internal/operations/backup/topicrestore"
 	"github.com/korvet-io/korvet/internal/setup"
 	"github.com/korvet-io/korvet/internal/util/shellword"
 )

@@ -13,11 +13,11 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/backup"
-	"github.com/korvet-io/korvet/internal/backup/topicrestore"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/operations/backup"
+	"github.com/korvet-io/korvet/internal/operations/backup/topicrestore"
 )
 
 // setsTopicDefaults matches the server settings from which a topic can inherit its retention or its layout.

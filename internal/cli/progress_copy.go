@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tiermove"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 

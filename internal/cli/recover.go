@@ -10,7 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
-	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
 )
 
 type recoverFlags struct {

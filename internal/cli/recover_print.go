@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/cli/escape"
-	"github.com/korvet-io/korvet/internal/health/tablerepair"
-	"github.com/korvet-io/korvet/internal/recovery"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/tablerepair"
 )
 
 // recovered is the output of korvet recover.

@@ -12,7 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tiermove"
 )
 
 type moveFlags struct {

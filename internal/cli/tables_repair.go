@@ -11,7 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/cli/escape"
-	"github.com/korvet-io/korvet/internal/health/tablerepair"
+	"github.com/korvet-io/korvet/internal/operations/tablerepair"
 )
 
 type repairFlags struct {

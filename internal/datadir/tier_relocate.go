@@ -14,8 +14,8 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
+	"github.com/korvet-io/korvet/internal/operations/tiermove"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
-	"github.com/korvet-io/korvet/internal/tiermove"
 )
 
 // Tables refer to their files by absolute paths. After the data directory was renamed or copied, each namespace's folder

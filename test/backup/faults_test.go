@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/operations/backup/repository"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/test/harness"
 )

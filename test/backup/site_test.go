@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
+	"github.com/korvet-io/korvet/internal/operations/backup"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/redis/redistest"

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/backup/topicrestore"
+	"github.com/korvet-io/korvet/internal/operations/backup/topicrestore"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )

@@ -15,7 +15,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/health/inspect"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/test/faults/probe"
 	"github.com/korvet-io/korvet/test/harness"
 	"github.com/korvet-io/korvet/test/testseed"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/test/harness"

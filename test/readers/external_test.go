@@ -22,7 +22,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/test/harness"
 )
 

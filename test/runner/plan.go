@@ -8,10 +8,10 @@ import (
 // systemPackages are too slow for `make test`. Their tests run with -short, and the part "skipped" adds the others.
 var systemPackages = []string{
 	"./test/production", "./internal/admin/doctor", "./internal/admin/erase", "./internal/backend", "./internal/cli",
-	"./internal/datadir", "./internal/erasure", "./internal/health/inspect", "./internal/iceberg/extcatalog",
-	"./internal/iceberg/tables/...", "./internal/migrate/...", "./internal/objstore", "./internal/recovery",
+	"./internal/datadir", "./internal/operations/erasure", "./internal/health/inspect", "./internal/iceberg/extcatalog",
+	"./internal/iceberg/tables/...", "./internal/migrate/...", "./internal/objstore", "./internal/operations/recovery",
 	"./internal/storage/live", "./internal/storage/remote", "./internal/storage/segmentevents",
-	"./internal/storage/tornwrite", "./internal/storage/worker/...", "./internal/tiermove",
+	"./internal/storage/tornwrite", "./internal/storage/worker/...", "./internal/operations/tiermove",
 }
 
 // concurrentPackages run with the race detector on every change.
@@ -26,7 +26,7 @@ var concurrentPackages = []string{
 
 // brokerPackages run with the race detector in the full level.
 var brokerPackages = []string{
-	"./internal/app", "./internal/backup/...", "./internal/peers/...", "./internal/redis/redisproc", "./test/model",
+	"./internal/app", "./internal/operations/backup/...", "./internal/peers/...", "./internal/redis/redisproc", "./test/model",
 }
 
 // needClouds are the packages whose tests use Azure, GCS, HDFS or an external catalog in their own process.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/health/tablerepair"
+	"github.com/korvet-io/korvet/internal/operations/tablerepair"
 	"github.com/korvet-io/korvet/internal/record/offsetset"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"

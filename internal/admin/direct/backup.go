@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/backend"
-	"github.com/korvet-io/korvet/internal/backup"
-	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/operations/backup"
+	"github.com/korvet-io/korvet/internal/operations/backup/repository"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/redis/resp"

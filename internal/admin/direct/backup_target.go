@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/operations/backup/repository"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 

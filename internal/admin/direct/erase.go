@@ -7,7 +7,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/erase"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/datadir"
-	"github.com/korvet-io/korvet/internal/erasure"
+	"github.com/korvet-io/korvet/internal/operations/erasure"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )

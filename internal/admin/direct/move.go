@@ -11,9 +11,9 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/tiermove"
 	"github.com/korvet-io/korvet/internal/storage/remote"
-	"github.com/korvet-io/korvet/internal/tiermove"
 )
 
 // Place returns the namespace's folder in the store.

@@ -10,8 +10,8 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
-	"github.com/korvet-io/korvet/internal/health/tablerepair"
-	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
+	"github.com/korvet-io/korvet/internal/operations/tablerepair"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 

@@ -13,12 +13,12 @@ import (
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/health/tablerepair"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/tablerepair"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 

@@ -7,14 +7,14 @@ import (
 	"log/slog"
 
 	"github.com/korvet-io/korvet/internal/backend"
-	"github.com/korvet-io/korvet/internal/backup"
-	"github.com/korvet-io/korvet/internal/backup/repository"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/backup"
+	"github.com/korvet-io/korvet/internal/operations/backup/repository"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 

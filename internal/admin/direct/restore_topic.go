@@ -8,12 +8,12 @@ import (
 	"os"
 
 	"github.com/korvet-io/korvet/internal/backend"
-	"github.com/korvet-io/korvet/internal/backup"
-	"github.com/korvet-io/korvet/internal/backup/repository"
-	"github.com/korvet-io/korvet/internal/backup/topicrestore"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
+	"github.com/korvet-io/korvet/internal/operations/backup"
+	"github.com/korvet-io/korvet/internal/operations/backup/repository"
+	"github.com/korvet-io/korvet/internal/operations/backup/topicrestore"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 

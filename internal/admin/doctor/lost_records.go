@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/health/tablerepair"
+	"github.com/korvet-io/korvet/internal/operations/tablerepair"
 )
 
 const repairFix = "restore a later copy of the store if you have one, and otherwise run 'korvet tables repair'; " +

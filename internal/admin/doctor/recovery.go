@@ -13,8 +13,8 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
-	"github.com/korvet-io/korvet/internal/recovery"
-	"github.com/korvet-io/korvet/internal/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 )
 
 // recoveryFileLag is the age at which a topic must be in the recovery file.

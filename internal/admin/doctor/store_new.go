@@ -6,7 +6,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/operations/recovery"
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
 

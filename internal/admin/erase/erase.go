@@ -10,11 +10,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/erasure"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/operations/erasure"
 )
 
 // The places that may hold erased rows after the worker has finished, or while it has not.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/erasure"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
+	"github.com/korvet-io/korvet/internal/operations/erasure"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/health/tablerepair"
+	"github.com/korvet-io/korvet/internal/operations/tablerepair"
 )
 
 // addDamage reports the offsets that the store lacks, which the table's own files cannot show.

@@ -15,12 +15,12 @@ import (
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/health/freshness"
-	"github.com/korvet-io/korvet/internal/health/tablerepair"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/kafka/historywire"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/operations/tablerepair"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )

@@ -43,7 +43,7 @@ type produceResult struct {
 
 func (l *fileLoad) run(ctx context.Context) error {
 	l.status = &progress{}
-	if l.isTyped() {
+	if l.readsTerminal() {
 		fmt.Fprintln(l.env.err, "Type one record per line. Ctrl-D ends the input.")
 	} else {
 		l.status = l.env.startProgress("producing")
@@ -66,7 +66,7 @@ func (l *fileLoad) run(ctx context.Context) error {
 	return err
 }
 
-func (l *fileLoad) isTyped() bool {
+func (l *fileLoad) readsTerminal() bool {
 	return slices.ContainsFunc(l.sources, func(s *source) bool { return isTerminal(s.in) })
 }
 
@@ -115,10 +115,10 @@ func (l *fileLoad) send(ctx context.Context) error {
 	p := l.producer
 	p.ledger = resume.NewLedger(l.start, p.ends)
 	err := p.run(ctx, func(send sendFunc) error { return l.readUnsent(ctx, send) })
-	if err == nil && ctx.Err() != nil && !l.isTyped() {
+	if err == nil && ctx.Err() != nil && !l.readsTerminal() {
 		err = errors.New("interrupted: the rest of the input was not sent")
 	}
-	if err != nil && !l.isTyped() {
+	if err != nil && !l.readsTerminal() {
 		err = l.withResumeAdvice(err, p.ledger.Close())
 	}
 

@@ -50,9 +50,9 @@ func (d destination) table(setting string) string {
 
 // hasColumns reports whether the topic's table takes columns from the values.
 func (d destination) hasColumns() bool {
-	isTyped := !slices.Contains([]string{"", "raw"}, d.table("value.format"))
+	hasValueFormat := !slices.Contains([]string{"", "raw"}, d.table("value.format"))
 	isUnwrapped := !slices.Contains([]string{"", "none"}, d.table("value.unwrap"))
-	return isTyped || isUnwrapped || d.table("columns") != ""
+	return hasValueFormat || isUnwrapped || d.table("columns") != ""
 }
 
 func (d destination) isAuto() bool { return d.table("value.format") == topicconfig.AutoFormat }

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/admin/erase"
+	"github.com/korvet-io/korvet/internal/admin/erasecommand"
 	"github.com/korvet-io/korvet/internal/admin/messages"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 )
 
 // errIncomplete has an exit code of its own, so that a script can tell it from a failure.
@@ -25,7 +25,7 @@ const maxGrace = 24 * time.Hour
 
 type eraseFlags struct {
 	redisFlags
-	options erase.Options
+	options erasecommand.Options
 	records recordFilter
 	json    bool
 	timeout time.Duration
@@ -77,7 +77,7 @@ The command needs write access to the object store and Redis, with a broker's se
 	flags.DurationVar(&f.options.Grace, "grace", time.Minute,
 		"how long running queries keep their files; at least korvet.storage.remote.metadata-max-age applies")
 	flags.StringSliceVar(&f.options.Accept, "accept", nil,
-		"`places` that you have dealt with: "+strings.Join(erase.Acceptable, ", "))
+		"`places` that you have dealt with: "+strings.Join(erasecommand.Acceptable, ", "))
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 30*time.Minute, "time limit of the command; 0 means none")
 	return cmd
@@ -93,8 +93,8 @@ func (f *eraseFlags) validate() error {
 	}
 
 	for _, place := range f.options.Accept {
-		if !slices.Contains(erase.Acceptable, place) {
-			return fmt.Errorf("--accept %s: the places are %s", place, strings.Join(erase.Acceptable, ", "))
+		if !slices.Contains(erasecommand.Acceptable, place) {
+			return fmt.Errorf("--accept %s: the places are %s", place, strings.Join(erasecommand.Acceptable, ", "))
 		}
 	}
 	if f.options.Grace < 0 || f.options.Grace > maxGrace {
@@ -150,14 +150,14 @@ func (f *eraseFlags) run(ctx context.Context, e *env, name string) error {
 
 // searches returns one search for each value of --filter and --search, so that a misspelt one fails its trial on the
 // deleted rows. A single --filter with a single --search is one search, which passes if either matches.
-func (f *eraseFlags) searches(decoder *messages.Decoder) (all []erase.Search) {
+func (f *eraseFlags) searches(decoder *messages.Decoder) (all []erasecommand.Search) {
 	for i, condition := range f.records.conditions {
 		name := fmt.Sprintf("--filter number %d", i+1)
-		all = append(all, erase.Search{Name: name, Expression: condition.Expression, Decoder: decoder})
+		all = append(all, erasecommand.Search{Name: name, Expression: condition.Expression, Decoder: decoder})
 	}
 	for i, text := range f.records.texts {
 		name := fmt.Sprintf("--search number %d", i+1)
-		all = append(all, erase.Search{Name: name, Text: text, IgnoreCase: f.records.ignoreCase, Decoder: decoder})
+		all = append(all, erasecommand.Search{Name: name, Text: text, IgnoreCase: f.records.ignoreCase, Decoder: decoder})
 	}
 
 	if len(f.records.conditions) == 1 && len(f.records.texts) == 1 {
@@ -170,7 +170,7 @@ func (f *eraseFlags) searches(decoder *messages.Decoder) (all []erase.Search) {
 	return all
 }
 
-func printErasure(out io.Writer, r *erase.Report, asJSON bool) error {
+func printErasure(out io.Writer, r *erasecommand.Report, asJSON bool) error {
 	if asJSON {
 		return printJSON(out, r)
 	}
@@ -180,7 +180,7 @@ func printErasure(out io.Writer, r *erase.Report, asJSON bool) error {
 	} else {
 		fmt.Fprintf(out, "Topic %s, rows deleted before %s\n", r.Topic, when(r.RequestedMs))
 	}
-	if r.Stage == eraser.StageDone {
+	if r.Stage == expunge.StageDone {
 		fmt.Fprintf(out, "The records have left Redis. In the store, %s rewritten and %s deleted.\n",
 			count(r.Rewritten, "file"), count(r.Deleted, "file"))
 	}

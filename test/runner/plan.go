@@ -7,7 +7,7 @@ import (
 
 // systemPackages are too slow for `make test`. Their tests run with -short, and the part "skipped" adds the others.
 var systemPackages = []string{
-	"./test/production", "./internal/admin/doctor", "./internal/admin/erase", "./internal/backend", "./internal/cli",
+	"./test/production", "./internal/admin/doctor", "./internal/admin/erasecommand", "./internal/backend", "./internal/cli",
 	"./internal/datadir", "./internal/operations/erasure", "./internal/health/inspect", "./internal/iceberg/extcatalog",
 	"./internal/iceberg/tables/...", "./internal/migrate/...", "./internal/objstore", "./internal/operations/recovery",
 	"./internal/storage/live", "./internal/storage/remote", "./internal/storage/segmentevents",
@@ -33,7 +33,7 @@ var brokerPackages = []string{
 var needClouds = []string{
 	"internal/backend", "internal/cli", "internal/iceberg/extcatalog", "internal/iceberg/tables/cleanup",
 	"internal/iceberg/tables/commit", "internal/iceberg/tables/compact", "internal/iceberg/tables/enginecommit",
-	"internal/iceberg/tables/eraser", "internal/iceberg/tables/evolve", "internal/objstore", "internal/storage/remote",
+	"internal/iceberg/tables/expunge", "internal/iceberg/tables/evolve", "internal/objstore", "internal/storage/remote",
 	"test/readers", "test/stores",
 }
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/erase"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/admin/erasecommand"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -65,7 +65,7 @@ func TestErasureLeavesNoByteOfDeletedRows(t *testing.T) {
 				}
 				x.whileReading(func() {
 					remaining := x.erase("--grace", "8s")
-					for try := 0; try < 5 && slices.Equal(remaining, []string{erase.PlaceL0}); try++ {
+					for try := 0; try < 5 && slices.Equal(remaining, []string{erasecommand.PlaceL0}); try++ {
 						remaining = x.erase("--grace", "8s")
 					}
 					x.requireRemaining(remaining)
@@ -78,7 +78,7 @@ func TestErasureLeavesNoByteOfDeletedRows(t *testing.T) {
 	running.Wait()
 }
 
-func (x *erasing) awaitStage(stage eraser.Stage) {
+func (x *erasing) awaitStage(stage expunge.Stage) {
 	x.await(string(stage), func() bool { return strings.Contains(x.property("korvet.erasure"), `"stage":"`+string(stage)) })
 }
 
@@ -109,10 +109,10 @@ func TestErasureOutlastsAFullRedisARewindAndItsWorker(t *testing.T) {
 
 	x.Redis.Do("CONFIG", "SET", "maxmemory", "1")
 	interrupt := func(command *exec.Cmd) {
-		x.awaitStage(eraser.StageGrace)
+		x.awaitStage(expunge.StageGrace)
 		_ = command.Process.Signal(os.Interrupt) // the exit code shows a failure
 	}
-	x.requireRemaining(x.eraseAnd(interrupt, "--grace", "1h"), erase.PlaceWorker)
+	x.requireRemaining(x.eraseAnd(interrupt, "--grace", "1h"), erasecommand.PlaceWorker)
 	x.Kill9()
 	x.rewindRedis(earlier)
 	x.requireStored(":zdicts:", "local:faults:0")
@@ -152,7 +152,7 @@ func TestErasureListsWhatItCannotReach(t *testing.T) {
 	x.deleteByRewriting()
 	x.add(3, true) // the DELETE has missed one of these
 	x.requireStored(replica.Dir())
-	x.requireRemaining(x.erase("--grace", "0"), erase.PlaceRecords, erase.PlaceRefs, erase.PlaceDeadLetters)
+	x.requireRemaining(x.erase("--grace", "0"), erasecommand.PlaceRecords, erasecommand.PlaceRefs, erasecommand.PlaceDeadLetters)
 
 	update(`{"action":"remove-snapshot-ref","ref-name":"audit"}`)
 	checked := []string{"--grace", "0", "--accept", "dead-letters", "--filter", fmt.Sprintf("value.customer == %q || key == 'gone'", x.customer)}
@@ -160,7 +160,7 @@ func TestErasureListsWhatItCannotReach(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.end++
-	x.requireRemaining(x.erase(checked...), erase.PlaceRecords, erase.PlaceTombstones)
+	x.requireRemaining(x.erase(checked...), erasecommand.PlaceRecords, erasecommand.PlaceTombstones)
 
 	x.deleteByRewriting()
 	x.requireRemaining(x.erase(append(checked, "--accept", "tombstones")...))
@@ -337,7 +337,7 @@ func TestErasureWithDefaultSettings(t *testing.T) {
 		if err := os.WriteFile(damaged, []byte(x.customer), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		x.whileReading(func() { x.requireRemaining(x.erase("--timeout", "10m"), erase.PlaceRedisFiles) })
+		x.whileReading(func() { x.requireRemaining(x.erase("--timeout", "10m"), erasecommand.PlaceRedisFiles) })
 		if found := x.stored(); !slices.Equal(found, []string{damaged}) {
 			t.Errorf("the customer is in %v", found)
 		}
@@ -379,7 +379,7 @@ func TestErasureReachesEveryMemberAndListsOneThatIsDown(t *testing.T) {
 	x.requireStored(x.redisFolders...)
 
 	follower.Crash()
-	x.requireRemaining(x.erase("--grace", "0"), erase.PlaceRedisFiles)
+	x.requireRemaining(x.erase("--grace", "0"), erasecommand.PlaceRedisFiles)
 	for _, path := range x.stored() {
 		if !strings.HasPrefix(path, follower.DataDir) {
 			t.Errorf("a running member keeps the customer in %s", path)
@@ -392,7 +392,7 @@ func TestErasureReachesEveryMemberAndListsOneThatIsDown(t *testing.T) {
 	if err := os.WriteFile(damaged, []byte(x.customer), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	x.requireRemaining(x.erase("--grace", "0"), erase.PlaceRedisFiles)
+	x.requireRemaining(x.erase("--grace", "0"), erasecommand.PlaceRedisFiles)
 
 	if err := os.Remove(damaged); err != nil {
 		t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/erase"
+	"github.com/korvet-io/korvet/internal/admin/erasecommand"
 )
 
 func TestAcceptingTombstonesDoesNotAcceptDeleteEvents(t *testing.T) {
@@ -29,9 +29,9 @@ func TestAcceptingTombstonesDoesNotAcceptDeleteEvents(t *testing.T) {
 			}
 
 			byValue := fmt.Sprintf("value.customer == %q", x.customer)
-			x.requireRemaining(remaining(), erase.PlaceDeleteEvents)
-			x.requireRemaining(remaining("--filter", byValue), erase.PlaceDeleteEvents)
-			x.requireRemaining(remaining("--search", x.customer), erase.PlaceDeleteEvents)
+			x.requireRemaining(remaining(), erasecommand.PlaceDeleteEvents)
+			x.requireRemaining(remaining("--filter", byValue), erasecommand.PlaceDeleteEvents)
+			x.requireRemaining(remaining("--search", x.customer), erasecommand.PlaceDeleteEvents)
 			x.requireRemaining(remaining("--filter", `value.customer == "another"`))
 
 			x.addRecord(&kgo.Record{Key: []byte("1")})

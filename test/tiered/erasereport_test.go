@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/erase"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/admin/erasecommand"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 )
 
 func TestErasureIsNotCompleteWhileBytesRemain(t *testing.T) {
@@ -58,8 +58,8 @@ func listsATombstone(x *erasing) {
 	x.addRecord(&kgo.Record{Key: []byte(x.customer)})
 
 	byValue := fmt.Sprintf("value.customer == %q", x.customer)
-	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue), erase.PlaceTombstones)
-	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue, "--search", x.customer), erase.PlaceTombstones)
+	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue), erasecommand.PlaceTombstones)
+	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue, "--search", x.customer), erasecommand.PlaceTombstones)
 	x.requireRemaining(x.erase("--grace", "0", "--filter", `key == "another"`))
 }
 
@@ -67,11 +67,11 @@ func appliesEveryCheck(x *erasing) {
 	x.add(6, true)
 	x.awaitCopied()
 	byValue := fmt.Sprintf("value.customer == %q", x.customer)
-	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer, "--search", "nobody"), erase.PlaceRecords)
-	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue, "--filter", `key == "nobody"`), erase.PlaceRecords)
+	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer, "--search", "nobody"), erasecommand.PlaceRecords)
+	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue, "--filter", `key == "nobody"`), erasecommand.PlaceRecords)
 
 	x.deleteByPosition()
-	x.requireRemaining(x.erase("--grace", "0", "--search", "misspelt", "--search", x.customer), erase.PlaceCheck)
+	x.requireRemaining(x.erase("--grace", "0", "--search", "misspelt", "--search", x.customer), erasecommand.PlaceCheck)
 	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer[1:], "--search", x.customer))
 }
 
@@ -79,7 +79,7 @@ func listsAHeader(x *erasing) {
 	headers := []kgo.RecordHeader{{Key: "user", Value: []byte(x.customer)}}
 	x.addRecord(&kgo.Record{Key: []byte("1"), Value: []byte("{}"), Headers: headers})
 
-	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer), erase.PlaceRecords)
+	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer), erasecommand.PlaceRecords)
 }
 
 func triesTheCheckOnTheDeletedRows(x *erasing) {
@@ -88,8 +88,8 @@ func triesTheCheckOnTheDeletedRows(x *erasing) {
 		x.awaitCopied()
 		deleteRows()
 
-		x.requireRemaining(x.erase("--grace", "0", "--search", x.customer+"x"), erase.PlaceCheck)
-		x.requireRemaining(x.erase("--grace", "0", "--filter", `value.customer == "another"`), erase.PlaceCheck)
+		x.requireRemaining(x.erase("--grace", "0", "--search", x.customer+"x"), erasecommand.PlaceCheck)
+		x.requireRemaining(x.erase("--grace", "0", "--filter", `value.customer == "another"`), erasecommand.PlaceCheck)
 		x.requireRemaining(x.erase("--grace", "0", "--search", x.customer))
 	}
 }
@@ -97,7 +97,7 @@ func triesTheCheckOnTheDeletedRows(x *erasing) {
 func listsABinaryRecord(x *erasing) {
 	x.addRecord(&kgo.Record{Key: []byte("1"), Value: []byte("\x1f\x8b\x08")})
 
-	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer), erase.PlaceUnreadable)
+	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer), erasecommand.PlaceUnreadable)
 }
 
 func listsAColumn(x *erasing) {
@@ -106,7 +106,7 @@ func listsAColumn(x *erasing) {
 	x.addRecord(&kgo.Record{Key: []byte("votes"), Value: fmt.Appendf(nil, `{%q:1}`, name)})
 	x.deleteByPosition()
 
-	x.requireRemaining(x.erase("--grace", "0", "--search", strings.ToUpper(name), "-i"), erase.PlaceColumns)
+	x.requireRemaining(x.erase("--grace", "0", "--search", strings.ToUpper(name), "-i"), erasecommand.PlaceColumns)
 }
 
 func listsAnUnfinishedUpload(x *erasing) {
@@ -117,7 +117,7 @@ func listsAnUnfinishedUpload(x *erasing) {
 		x.Fatal(err)
 	}
 
-	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer), erase.PlaceStore)
+	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer), erasecommand.PlaceStore)
 }
 
 // listsALateDelete deletes the rows after the worker has rewritten the files, and before the command searches them.
@@ -127,12 +127,12 @@ func listsALateDelete(x *erasing, deleteRows func()) {
 	x.awaitCopied()
 
 	remaining := x.eraseAnd(func(command *exec.Cmd) {
-		x.awaitStage(eraser.StageGrace)
+		x.awaitStage(expunge.StageGrace)
 		_ = command.Process.Signal(syscall.SIGSTOP) // The exit code shows a failure.
 		deleteRows()
 		_ = command.Process.Signal(syscall.SIGCONT)
 	}, "--grace", "5s", "--search", x.customer)
-	x.requireRemaining(remaining, erase.PlaceRecords)
+	x.requireRemaining(remaining, erasecommand.PlaceRecords)
 
 	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer))
 	x.requireWorking()
@@ -149,12 +149,12 @@ func TestARepeatedErasureSearchesTheRecordsThatHaveArrivedSince(t *testing.T) {
 	args := []string{"--grace", "8s", "--search", x.customer}
 
 	x.requireRemaining(x.eraseAnd(func(command *exec.Cmd) {
-		x.awaitStage(eraser.StageGrace)
+		x.awaitStage(expunge.StageGrace)
 		_ = command.Process.Signal(os.Interrupt) // The exit code shows a failure.
-	}, args...), erase.PlaceWorker)
+	}, args...), erasecommand.PlaceWorker)
 	x.add(3, true)
 
-	x.requireRemaining(x.erase(args...), erase.PlaceRecords)
+	x.requireRemaining(x.erase(args...), erasecommand.PlaceRecords)
 }
 
 func TestAnErasureThatIsInterruptedInItsLastStepHasAReport(t *testing.T) {
@@ -173,5 +173,5 @@ func TestAnErasureThatIsInterruptedInItsLastStepHasAReport(t *testing.T) {
 		_ = command.Process.Signal(os.Interrupt) // The exit code shows a failure.
 	}, "--grace", "0", "--search", x.customer)
 
-	x.requireRemaining(remaining, erase.PlaceWorker)
+	x.requireRemaining(remaining, erasecommand.PlaceWorker)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/erase"
+	"github.com/korvet-io/korvet/internal/admin/erasecommand"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -239,7 +239,7 @@ func (x *erasing) eraseAnd(meanwhile func(*exec.Cmd), args ...string) (remaining
 	meanwhile(command)
 	_ = command.Wait() // the exit code is checked below
 	out := stdout.Bytes()
-	var report erase.Report
+	var report erasecommand.Report
 	if err := json.Unmarshal(out, &report); err != nil {
 		x.Fatalf("%v: %s%s", err, out, &stderr)
 	}

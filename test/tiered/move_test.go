@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/erase"
+	"github.com/korvet-io/korvet/internal/admin/erasecommand"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -181,7 +181,7 @@ func TestAMoveDoesNotUndoAnErasure(t *testing.T) {
 
 	x.Restart()
 	x.settings = slices.Concat(x.settings, target.args)
-	x.requireRemaining(x.erase("--grace", "1s"), erase.PlaceStore)
+	x.requireRemaining(x.erase("--grace", "1s"), erasecommand.PlaceStore)
 	x.continueOn(target)
 	x.requireRemaining(x.erase("--grace", "1s"))
 	x.requireWorking()

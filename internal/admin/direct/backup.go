@@ -67,23 +67,23 @@ func createBackup(
 	}
 	defer s.Close()
 
-	creation := &backup.Creation{Redis: s.backupRedis(), Snapshot: s.snapshot, CheckTables: s.checkTables, CreateOptions: o}
+	creator := &backup.Creator{Redis: s.backupRedis(), Snapshot: s.snapshot, CheckTables: s.checkTables, CreateOptions: o}
 	if s.Store != nil {
-		creation.Store = s.Place()
+		creator.Store = s.Place()
 	}
-	creation.Origin, err = s.origin(ctx)
+	creator.Origin, err = s.origin(ctx)
 	if err != nil {
 		return nil, err
 	}
-	creation.Origin.Settings = datadir.BrokerSettings(dataDirOf(c), values)
+	creator.Origin.Settings = datadir.BrokerSettings(dataDirOf(c), values)
 
-	creation.Repository, err = repository.Create(ctx, to.Path, backend.StoreOptions(to))
+	creator.Repository, err = repository.Create(ctx, to.Path, backend.StoreOptions(to))
 	if err != nil {
 		return nil, fmt.Errorf("open the target: %w", err)
 	}
-	warnIfPublic(creation.Repository, o.Warn)
-	creation.CheckRoom = func(bytes int64) error { return checkRoom(c, creation.Repository, bytes) }
-	return creation.Run(ctx)
+	warnIfPublic(creator.Repository, o.Warn)
+	creator.CheckRoom = func(bytes int64) error { return checkRoom(c, creator.Repository, bytes) }
+	return creator.Run(ctx)
 }
 
 func openWithOptionalStore(ctx context.Context, c *config.Config) (*Storage, error) {
@@ -153,7 +153,7 @@ func (s *Storage) origin(ctx context.Context) (o repository.Origin, _ error) {
 	return o, err
 }
 
-// checkTables implements backup.Creation.CheckTables.
+// checkTables implements backup.Creator.CheckTables.
 func (s *Storage) checkTables(ctx context.Context) error {
 	if s.Store == nil {
 		return nil
@@ -169,7 +169,7 @@ func (s *Storage) checkTables(ctx context.Context) error {
 	return fmt.Errorf("check the table of %s: %s", reports[0].Topic, reports[0].Error)
 }
 
-// snapshot implements backup.Creation.Snapshot.
+// snapshot implements backup.Creator.Snapshot.
 func (s *Storage) snapshot(ctx context.Context, mark string) (*redisproc.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotLimit)
 	defer cancel()

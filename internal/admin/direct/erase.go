@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/korvet-io/korvet/internal/admin/erase"
+	"github.com/korvet-io/korvet/internal/admin/erasecommand"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/operations/erasure"
@@ -13,7 +13,7 @@ import (
 )
 
 // EraseTarget finds a topic and its table, by the name of either.
-func (s *Storage) EraseTarget(ctx context.Context, name, version string) (*erase.Target, error) {
+func (s *Storage) EraseTarget(ctx context.Context, name, version string) (*erasecommand.Target, error) {
 	t, err := s.OpenTable(ctx, name, version)
 	if err != nil {
 		return nil, err
@@ -24,7 +24,7 @@ func (s *Storage) EraseTarget(ctx context.Context, name, version string) (*erase
 	}
 
 	shared := &s.cfg.Storage.Shared
-	return &erase.Target{
+	return &erasecommand.Target{
 		Client: erasure.Client{Namespace: s.cfg.Namespace, Topic: t.Topic, Table: t.Table, Messages: s.Messages},
 		Topics: t.allTopics, Store: s.Store, Folder: s.Settings.NamespaceFolder(), Servers: s.messageServers,
 		UploadEpoch: shared.UploadEpoch, L0Grace: shared.Grace, Backups: backups,
@@ -73,7 +73,7 @@ func (s *Storage) memberServers() (servers []erasure.Server, _ error) {
 			Name:    address,
 			Rewrite: func(ctx context.Context) ([]string, error) { return cluster.RewriteFiles(ctx, id) },
 			Advice: "repeat the command when that member is healthy and upgraded; if its disk is destroyed, give --accept " +
-				erase.PlaceRedisFiles,
+				erasecommand.PlaceRedisFiles,
 		})
 	}
 	return servers, nil

@@ -97,7 +97,7 @@ func (s *Storage) recoverRedis(ctx context.Context, o RecoverOptions) (_ *recove
 	}
 	defer closeTarget()
 
-	plan, err := recovery.Make(ctx, source, target)
+	plan, err := recovery.NewPlan(ctx, source, target)
 	if err != nil || o.DryRun {
 		return plan, err
 	}

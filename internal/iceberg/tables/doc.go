@@ -10,7 +10,7 @@
 //	truncate      removes the rows from which the log has diverged
 //	merge         rewrites small, sparse and outdated files
 //	cleanup       expires snapshots, and deletes the files that no version needs
-//	eraser        removes the bytes of deleted rows
+//	expunge       removes the bytes of deleted rows
 //	salvage       repairs a table whose files are missing
 //	enginecommit  applies a query engine's commit, once validate has accepted it
 //	overlay       shows a table together with records that are not committed

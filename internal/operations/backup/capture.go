@@ -26,7 +26,7 @@ const maxAttempts = 3
 var errMovedOn = errors.New("the installation is damaged, or keeps changing")
 
 // capture copies Redis, and the tables as they were around its snapshot.
-func (c *Creation) capture(ctx context.Context) (m *repository.Manifest, err error) {
+func (c *Creator) capture(ctx context.Context) (m *repository.Manifest, err error) {
 	for range maxAttempts {
 		m, err = c.attempt(ctx)
 		if !errors.Is(err, errMovedOn) {
@@ -36,7 +36,7 @@ func (c *Creation) capture(ctx context.Context) (m *repository.Manifest, err err
 	return nil, fmt.Errorf("%w; earlier backups are kept; run 'korvet doctor'", err)
 }
 
-func (c *Creation) attempt(ctx context.Context) (*repository.Manifest, error) {
+func (c *Creator) attempt(ctx context.Context) (*repository.Manifest, error) {
 	c.Progress.Begin("taking a snapshot of Redis", 0, 0)
 	if _, err := c.lease.hold(ctx); err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (c *Creation) attempt(ctx context.Context) (*repository.Manifest, error) {
 
 // currentVersions returns the version of each table by its folder. It fails if the store lacks records that Redis
 // counts on, so that a backup of a damaged or unmounted store never replaces a good one.
-func (c *Creation) currentVersions(ctx context.Context) (map[string]int64, error) {
+func (c *Creator) currentVersions(ctx context.Context) (map[string]int64, error) {
 	all, err := c.Redis.readLogs(ctx)
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (c *Creation) currentVersions(ctx context.Context) (map[string]int64, error
 }
 
 // currentVersion returns 0 for a table that is yet to be created.
-func (c *Creation) currentVersion(ctx context.Context, logs *tableLogs) (version int64, _ error) {
+func (c *Creator) currentVersion(ctx context.Context, logs *tableLogs) (version int64, _ error) {
 	if logs.Location != c.Store.Folder+path.Base(logs.Location) {
 		return 0, fmt.Errorf("the table of %s is at %s, and not below korvet.storage.remote.path: give the brokers' settings",
 			logs.Topic, logs.Location)
@@ -117,7 +117,7 @@ func (c *Creation) currentVersion(ctx context.Context, logs *tableLogs) (version
 	return version, nil
 }
 
-func (c *Creation) copyRedis(ctx context.Context, snapshot *redisproc.Snapshot, m *repository.Manifest) error {
+func (c *Creator) copyRedis(ctx context.Context, snapshot *redisproc.Snapshot, m *repository.Manifest) error {
 	var size int64
 	for _, part := range snapshot.Parts {
 		size += part.Size
@@ -140,7 +140,7 @@ func (c *Creation) copyRedis(ctx context.Context, snapshot *redisproc.Snapshot, 
 	return nil
 }
 
-func (c *Creation) copyTables(ctx context.Context, since map[string]int64, m *repository.Manifest) error {
+func (c *Creator) copyTables(ctx context.Context, since map[string]int64, m *repository.Manifest) error {
 	files, versions, err := c.files.listSince(ctx, since)
 	if err != nil {
 		return err

@@ -14,8 +14,8 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
-// Creation is one run that adds a backup to a repository. It can be interrupted at any point.
-type Creation struct {
+// Creator adds one backup to a repository. It can be interrupted at any point.
+type Creator struct {
 	Origin repository.Origin
 	Redis  Redis
 	Store  movestate.Place // zero without a remote tier
@@ -34,7 +34,7 @@ type Creation struct {
 	files  *fileCopier
 }
 
-// CreateOptions are the operator's part of a Creation.
+// CreateOptions are the operator's part of a Creator.
 type CreateOptions struct {
 	CreatedBy string
 	Keep      int  // how many backups stay; 0 means as many as the last time
@@ -43,7 +43,7 @@ type CreateOptions struct {
 	Warn      func(string)
 }
 
-// Created is the result of a Creation.
+// Created is the result of Creator.Run.
 type Created struct {
 	repository.Summary
 	Location    string   `json:"location"`
@@ -52,7 +52,7 @@ type Created struct {
 }
 
 // Run makes the backup, and then deletes the oldest ones.
-func (c *Creation) Run(ctx context.Context) (*Created, error) {
+func (c *Creator) Run(ctx context.Context) (*Created, error) {
 	c.Progress.Begin("waiting for the target", 0, 0)
 	c.lease = &lease{redis: c.Redis.Metadata, generation: c.Origin.Generation}
 	if err := c.lease.acquire(ctx, c.Repository); err != nil {
@@ -71,7 +71,7 @@ func (c *Creation) Run(ctx context.Context) (*Created, error) {
 	return created, err
 }
 
-func (c *Creation) run(ctx context.Context) (*Created, error) {
+func (c *Creator) run(ctx context.Context) (*Created, error) {
 	if err := c.openWriter(ctx); err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (c *Creation) run(ctx context.Context) (*Created, error) {
 }
 
 // openWriter refuses to replace the backups of another installation, or those from before a loss.
-func (c *Creation) openWriter(ctx context.Context) (err error) {
+func (c *Creator) openWriter(ctx context.Context) (err error) {
 	c.Progress.Begin("reading the target", 0, 0)
 	c.writer, err = repository.NewWriter(ctx, c.Repository, c.Progress)
 	if err != nil {
@@ -143,7 +143,7 @@ func (c *Creation) openWriter(ctx context.Context) (err error) {
 	return nil
 }
 
-func (c *Creation) warnIfEmptied() {
+func (c *Creator) warnIfEmptied() {
 	if record := c.lease.read(); !record.Newest.IsZero() {
 		c.Warn(fmt.Sprintf("%s has lost its earlier backups, and now keeps %d: check its disk and its mount", record, c.Keep))
 	}
@@ -151,7 +151,7 @@ func (c *Creation) warnIfEmptied() {
 }
 
 // copyAhead copies the tables as they are now, which keeps the hold short and the backup recent.
-func (c *Creation) copyAhead(ctx context.Context) error {
+func (c *Creator) copyAhead(ctx context.Context) error {
 	c.Progress.Begin("reading the tables", 0, 0)
 	files, err := c.files.list(ctx)
 	if err != nil {
@@ -176,7 +176,7 @@ func (c *Creation) copyAhead(ctx context.Context) error {
 	return err
 }
 
-func (c *Creation) prune(ctx context.Context) (removed []string, _ error) {
+func (c *Creator) prune(ctx context.Context) (removed []string, _ error) {
 	c.Progress.Begin("deleting earlier backups", 0, 0)
 	if err := c.lease.confirm(ctx); err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -29,10 +29,10 @@ type Client struct {
 }
 
 // Request begins or joins an erasure. It also returns the partitions' ends in Redis.
-func (c *Client) Request(ctx context.Context, grace time.Duration) (eraser.Erasure, map[int32]int64, error) {
+func (c *Client) Request(ctx context.Context, grace time.Duration) (expunge.Erasure, map[int32]int64, error) {
 	statuses, err := c.ReadLogs(ctx)
 	if err != nil {
-		return eraser.Erasure{}, nil, err
+		return expunge.Erasure{}, nil, err
 	}
 
 	ends := map[int32]int64{}
@@ -43,7 +43,7 @@ func (c *Client) Request(ctx context.Context, grace time.Duration) (eraser.Erasu
 	}
 
 	for {
-		e, err := eraser.Eraser{Table: c.Table}.Request(ctx, now, grace, ends)
+		e, err := expunge.Steps{Table: c.Table}.Request(ctx, now, grace, ends)
 		if !errors.Is(err, chain.ErrConflict) || ctx.Err() != nil { // After a conflict, a copy has committed first.
 			return e, ends, err
 		}
@@ -79,7 +79,7 @@ func (c *Client) ReadLogs(ctx context.Context) (map[int32]*redisstream.Partition
 // Await follows an erasure, or a later one that replaces it, and returns the state in which it is done. If ctx ends
 // first, it returns nil and the error of its last attempt to read the table.
 func (c *Client) Await(
-	ctx context.Context, e *eraser.Erasure, grace time.Duration, progress func(string),
+	ctx context.Context, e *expunge.Erasure, grace time.Duration, progress func(string),
 ) (_ *tables.State, failure error) {
 	// Reported activity makes the worker read an idle table at its next tick. Without it, that takes longer.
 	reporter := activity.NewReporter(activity.RedisStream{Client: c.Messages.Client}, c.Namespace, "erase")
@@ -90,12 +90,12 @@ func (c *Client) Await(
 		}
 		failure = err
 		if err == nil {
-			failure = c.follow(ctx, e, eraser.ErasureOf(s), grace)
+			failure = c.follow(ctx, e, expunge.ErasureOf(s), grace)
 		}
-		if failure == nil && e.Stage == eraser.StageDone {
+		if failure == nil && e.Stage == expunge.StageDone {
 			return s, nil
 		}
-		if e.Stage == eraser.StageRequested {
+		if e.Stage == expunge.StageRequested {
 			reporter.Touch(partition.Ref{Topic: c.Topic.Name, ID: c.Topic.ID})
 			_ = reporter.Flush(ctx)
 		}
@@ -106,7 +106,7 @@ func (c *Client) Await(
 
 // follow updates an erasure from the stored one. An external catalog lets a worker's progress overwrite a new request,
 // which is then made again.
-func (c *Client) follow(ctx context.Context, e *eraser.Erasure, stored eraser.Erasure, grace time.Duration) error {
+func (c *Client) follow(ctx context.Context, e *expunge.Erasure, stored expunge.Erasure, grace time.Duration) error {
 	if stored.RequestedMs < e.RequestedMs {
 		var err error
 		stored, _, err = c.Request(ctx, grace)
@@ -119,11 +119,11 @@ func (c *Client) follow(ctx context.Context, e *eraser.Erasure, stored eraser.Er
 }
 
 // DescribeStage tells the operator what an erasure is waiting for. failure is the error that Await has returned.
-func DescribeStage(e *eraser.Erasure, failure error) string {
+func DescribeStage(e *expunge.Erasure, failure error) string {
 	if failure != nil {
 		return "the table cannot be read: " + failure.Error()
 	}
-	if e.Stage == eraser.StageRequested && e.Waiting == "" {
+	if e.Stage == expunge.StageRequested && e.Waiting == "" {
 		return "no storage worker has begun: one of version 0.5.0 or later does so at its next tick"
 	}
 	return cmp.Or(e.Waiting, "the storage worker has reached the stage "+string(e.Stage))

@@ -6,7 +6,7 @@
 //  1. [Client] commits the request as a property of the table (client.go).
 //  2. [Worker], which table maintenance calls at each tick, takes it through the stages below (worker.go).
 //  3. When the worker is done, the command has each Redis [Server] rewrite its files (servers.go). That needs rights
-//     which brokers lack. Package admin/erase then reports the places that may still hold the rows, such as
+//     which brokers lack. Package erasecommand then reports the places that may still hold the rows, such as
 //     a shared topic's L0 objects, which stay until they are collected.
 //
 // The order of the stages matters, because each removes a source that could undo the next:
@@ -20,7 +20,7 @@
 // The request and its progress are stored only in the table, so a Redis that is full, lost or rewound cannot drop
 // them. Every stage can be repeated, so any worker can continue after a crash.
 //
-// Each store removes its own bytes, because only it knows their format: [eraser.Eraser] for the table,
+// Each store removes its own bytes, because only it knows their format: [expunge.Steps] for the table,
 // [dictionary.RedisStore] for dictionaries, and redisproc and peers for the files of the Redis servers that korvet
 // runs. This package decides when they do. See docs/adr/erasure.md.
 package erasure

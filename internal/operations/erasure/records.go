@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/record/epoch"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -25,7 +25,7 @@ type localLog struct {
 	dictionaries dictionary.RedisStore
 	clockIDs     bool
 	job          *upkeep.Job
-	erasure      *eraser.Erasure
+	erasure      *expunge.Erasure
 
 	partitions []tick.Target // the existing ones, as last read
 }

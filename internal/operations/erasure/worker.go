@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
@@ -52,7 +52,7 @@ func (w *Worker) Continue(ctx context.Context, job *upkeep.Job, settings upkeep.
 	}
 
 	r := &run{
-		worker: w, job: job, settings: settings, eraser: eraser.Eraser{Table: table}, erasure: eraser.ErasureOf(s),
+		worker: w, job: job, settings: settings, eraser: expunge.Steps{Table: table}, erasure: expunge.ErasureOf(s),
 	}
 	if !r.erasure.Running() {
 		return nil
@@ -67,7 +67,7 @@ func (w *Worker) Continue(ctx context.Context, job *upkeep.Job, settings upkeep.
 		w.Log.Info("erased the deleted rows of a table", "topic", job.Topic.Name,
 			"files_rewritten", r.erasure.Rewritten, "files_deleted", r.erasure.Deleted)
 		return nil
-	case errors.Is(err, eraser.ErrReplaced):
+	case errors.Is(err, expunge.ErrReplaced):
 		w.wakeAfter(job, minPause)
 		return nil
 	case waits:
@@ -94,8 +94,8 @@ type run struct {
 	worker   *Worker
 	job      *upkeep.Job
 	settings upkeep.Settings
-	eraser   eraser.Eraser
-	erasure  eraser.Erasure
+	eraser   expunge.Steps
+	erasure  expunge.Erasure
 }
 
 // advance works on the current stage, and stores the next one or else the reason why it has not ended.
@@ -121,45 +121,45 @@ func (r *run) advance(ctx context.Context) error {
 }
 
 // work carries out the current stage. It returns the next one, which counts only if there is no error.
-func (r *run) work(ctx context.Context, log *localLog) (eraser.Stage, error) {
+func (r *run) work(ctx context.Context, log *localLog) (expunge.Stage, error) {
 	e := &r.erasure
 	switch e.Stage {
-	case eraser.StageRequested:
+	case expunge.StageRequested:
 		// Dictionaries come first. A dictionary must stay while any record in Redis needs it, so it could never be
 		// removed if brokers went on using it above the noted ends.
 		hadDictionary, err := log.retireDictionaries(ctx)
 		if err != nil || hadDictionary {
-			return eraser.StageDictionaries, err
+			return expunge.StageDictionaries, err
 		}
-		return eraser.StageRedis, log.recordEnds(ctx)
-	case eraser.StageDictionaries:
+		return expunge.StageRedis, log.recordEnds(ctx)
+	case expunge.StageDictionaries:
 		if time.Since(time.UnixMilli(e.StageMs)) < dictionary.AdoptedWithin {
 			return "", waiting("brokers are giving up the topic's zstd dictionaries")
 		}
-		return eraser.StageRedis, log.recordEnds(ctx)
+		return expunge.StageRedis, log.recordEnds(ctx)
 	}
 
 	// Every later stage checks Redis again, because a failover to a lagging replica can bring back records and
 	// dictionaries that had left. The erasure would then be reported as done while Redis holds them.
 	lost, err := log.retirementLost(ctx)
 	if lost || err != nil {
-		return eraser.StageRequested, err
+		return expunge.StageRequested, err
 	}
 	if err := log.clear(ctx); err != nil {
 		return "", err
 	}
 
 	switch e.Stage {
-	case eraser.StageRedis:
+	case expunge.StageRedis:
 		// The table now has every record that has left Redis, so no later copy can add a row that must be erased.
 		// BeginRewrites fixes the set of files here, which lets the next stage end on a table that keeps growing.
-		return eraser.StageFiles, r.eraser.BeginRewrites(ctx, r.job.Fence, e, r.settings.Merge)
-	case eraser.StageFiles:
-		return eraser.StageGrace, r.rewriteFiles(ctx)
-	case eraser.StageGrace:
-		return eraser.StageDone, r.deleteFiles(ctx)
+		return expunge.StageFiles, r.eraser.BeginRewrites(ctx, r.job.Fence, e, r.settings.Merge)
+	case expunge.StageFiles:
+		return expunge.StageGrace, r.rewriteFiles(ctx)
+	case expunge.StageGrace:
+		return expunge.StageDone, r.deleteFiles(ctx)
 	}
-	return eraser.StageRequested, nil // A later release has stored an unknown stage, so start over.
+	return expunge.StageRequested, nil // A later release has stored an unknown stage, so start over.
 }
 
 // rewriteFiles rewrites the data files that have deleted rows, and then cuts the table's history.
@@ -199,7 +199,7 @@ func (r *run) deleteFiles(ctx context.Context) error {
 
 	err := r.eraser.DeleteFiles(ctx, r.job.Fence, e)
 	if errors.Is(err, objstore.ErrNotFound) { // an engine has expired snapshots since the cut, so cut again
-		e.Stage = eraser.StageFiles
+		e.Stage = expunge.StageFiles
 	}
 	return err
 }

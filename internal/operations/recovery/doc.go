@@ -13,7 +13,7 @@
 // # Redis is lost
 //
 // If Redis comes back empty, the processes halt, because they would start every log at offset 0 again. An operator runs
-// korvet recover: Make reads the tables and the recovery file into a Plan, and Plan.Apply writes it to Redis. lost.go
+// korvet recover: NewPlan reads the tables and the recovery file into a Plan, and Plan.Apply writes it to Redis. lost.go
 // finds the signs in the store that tell such a loss from a new installation.
 //
 // # Redis is rewound

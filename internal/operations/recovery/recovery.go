@@ -59,9 +59,9 @@ const (
 	brokerPoll  = 250 * time.Millisecond
 )
 
-// Make reads the tables and the backup, and compares them with Redis. It writes nothing. With ErrRefused it still
+// NewPlan reads the tables and the backup, and compares them with Redis. It writes nothing. With ErrRefused it still
 // returns the complete plan.
-func Make(ctx context.Context, s Source, t Target) (*Plan, error) {
+func NewPlan(ctx context.Context, s Source, t Target) (*Plan, error) {
 	p := &Plan{Topics: []Topic{}, Left: []Left{}, Hashes: []Hash{}, Groups: []Group{}, NotRestored: []string{}}
 	found, err := p.inspect(ctx, t)
 	if err != nil {

@@ -164,7 +164,7 @@ func (w *fixture) file(location string, r run) manifest.Added {
 
 func (w *fixture) make() (*Plan, error) {
 	w.Helper()
-	p, err := Make(w.Context(), w.source, w.target)
+	p, err := NewPlan(w.Context(), w.source, w.target)
 	if err != nil && !errors.Is(err, ErrRefused) {
 		w.Fatal(err)
 	}
@@ -358,7 +358,7 @@ func TestRecoveryRefusesToOverwriteState(t *testing.T) {
 		strings.NewReader("{")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Make(t.Context(), w.source, w.target); err == nil || !strings.Contains(err.Error(), location) {
+	if _, err := NewPlan(t.Context(), w.source, w.target); err == nil || !strings.Contains(err.Error(), location) {
 		t.Errorf("a damaged table: %v, want one that names it", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
@@ -102,7 +102,7 @@ func TestAnErasureCutsTheHistoryAgainInTheTarget(t *testing.T) {
 	location := r.target.Folder + path.Base(r.Tables.List[0].Location)
 	moved := remote.DiscoverAt(t.Context(), remote.Settings{}, r.target.Store, location)
 	check(t, moved.Err)
-	if e := eraser.ErasureOf(moved.State); e.RequestedMs != 1 || e.Stage != eraser.StageFiles {
+	if e := expunge.ErasureOf(moved.State); e.RequestedMs != 1 || e.Stage != expunge.StageFiles {
 		t.Errorf("the target has the erasure %+v", e)
 	}
 }

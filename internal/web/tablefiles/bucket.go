@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/iceberg/rewritepaths"
 	"github.com/korvet-io/korvet/internal/objstore"
 )
 
@@ -65,7 +65,7 @@ func (b *bucket) open(name string) (file, fileID, error) {
 // size saves a request for each range of a data file, whose name is never used again.
 func (b *bucket) size(location string) (int64, error) {
 	known, ok := b.cache.outline(location)
-	isData := ok && known.kind == relocate.KindPlain && path.Ext(location) == ".parquet"
+	isData := ok && known.kind == rewritepaths.KindPlain && path.Ext(location) == ".parquet"
 	if isData && b.streams {
 		return known.id.size, nil
 	}

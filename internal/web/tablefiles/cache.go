@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/iceberg/rewritepaths"
 	"github.com/korvet-io/korvet/internal/util/lru"
 )
 
@@ -30,7 +30,7 @@ type translation struct {
 // outline is what is remembered of a file for longer than its translation. It holds nothing of any record.
 type outline struct {
 	id   fileID
-	kind relocate.Kind
+	kind rewritepaths.Kind
 	size int64 // of the translation; 0 until one was made
 }
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/iceberg/rewritepaths"
 )
 
 // maxHelpers is how many small files of a bucket are translated beside the requests that have a turn.
@@ -12,7 +12,7 @@ const maxHelpers = 16
 
 // translateParent translates a file that records the lengths of other files, which are all of one kind.
 func (t *translations) translateParent(
-	s *source, kind relocate.Kind, translate func([]byte, relocate.Sizer) ([]byte, error),
+	s *source, kind rewritepaths.Kind, translate func([]byte, rewritepaths.Sizer) ([]byte, error),
 ) ([]byte, error) {
 	data, err := s.readAll()
 	if err != nil {
@@ -36,13 +36,13 @@ func (t *translations) translateParent(
 type children struct {
 	*translations
 	folder *folder
-	kind   relocate.Kind
+	kind   rewritepaths.Kind
 
 	running sync.WaitGroup
 	started bool
 }
 
-// start is a relocate.Sizer that returns a placeholder if a helper is free to measure the file.
+// start is a rewritepaths.Sizer that returns a placeholder if a helper is free to measure the file.
 func (c *children) start(location string) (int64, error) {
 	if size := c.remembered(location); size > 0 {
 		return size, nil
@@ -78,7 +78,7 @@ func (c *children) remembered(location string) int64 {
 	return known.size
 }
 
-// measure is a relocate.Sizer.
+// measure is a rewritepaths.Sizer.
 func (c *children) measure(location string) (int64, error) {
 	if size := c.remembered(location); size > 0 {
 		return size, nil

@@ -11,14 +11,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/iceberg/rewritepaths"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // folder holds the files of one table.
 type folder struct {
 	files   storage
-	mapping relocate.Mapping
+	mapping rewritepaths.Mapping
 }
 
 // storage is a directory or a bucket.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/config/redact"
-	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/iceberg/rewritepaths"
 )
 
 // problem is an error response of S3.
@@ -31,7 +31,7 @@ func unreadable(err error) error {
 		return err
 	case errors.Is(err, fs.ErrNotExist):
 		return problem{http.StatusNotFound, "NoSuchKey", err.Error()}
-	case errors.Is(err, relocate.ErrOutside):
+	case errors.Is(err, rewritepaths.ErrOutside):
 		return problem{http.StatusConflict, "InvalidObjectState", err.Error()}
 	}
 	return problem{http.StatusInternalServerError, "InternalError", err.Error()}

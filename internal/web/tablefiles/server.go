@@ -15,7 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
-	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/iceberg/rewritepaths"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -80,8 +80,8 @@ func (s *Server) Run(ctx context.Context) {
 }
 
 // Mapping returns the translation of a table's paths into those of the bucket.
-func Mapping(table metadata.Table) relocate.Mapping {
-	return relocate.Mapping{From: table.Location, To: "s3:/" + endpoint.Files + path.Base(table.Location)}
+func Mapping(table metadata.Table) rewritepaths.Mapping {
+	return rewritepaths.Mapping{From: table.Location, To: "s3:/" + endpoint.Files + path.Base(table.Location)}
 }
 
 // ServeHTTP serves a path-style request. Its context must have a security.Caller with the client's address.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
-	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/iceberg/rewritepaths"
 )
 
 // maxTranslating is how many requests translate at once. It bounds their working memory and processor time.
@@ -46,7 +46,7 @@ func (t *translations) serve(w http.ResponseWriter, r *http.Request, s *source) 
 	if err != nil {
 		return err
 	}
-	if known.kind == relocate.KindPlain {
+	if known.kind == rewritepaths.KindPlain {
 		w.Header().Set("ETag", fmt.Sprintf(`"%x-%x"`, s.id.modifiedNs, s.id.size))
 		return s.file.serve(w, r)
 	}
@@ -74,7 +74,7 @@ func (t *translations) classify(s *source) (outline, error) {
 		return known, nil
 	}
 
-	kind, err := relocate.KindOf(s.location, s.file, s.id.size)
+	kind, err := rewritepaths.KindOf(s.location, s.file, s.id.size)
 	if err != nil {
 		return outline{}, err
 	}
@@ -85,7 +85,7 @@ func (t *translations) classify(s *source) (outline, error) {
 
 // await returns a translation, and waits for a turn unless it is cached. Work that has begun goes on after ctx ends, so
 // that a client that timed out finds it done when it tries again.
-func (t *translations) await(ctx context.Context, s *source, kind relocate.Kind) (*translation, error) {
+func (t *translations) await(ctx context.Context, s *source, kind rewritepaths.Kind) (*translation, error) {
 	if cached, ok := t.cache.translation(s.id); ok {
 		return cached, nil
 	}
@@ -98,7 +98,7 @@ func (t *translations) await(ctx context.Context, s *source, kind relocate.Kind)
 }
 
 // get returns a translation. The caller has a turn.
-func (t *translations) get(s *source, kind relocate.Kind) (*translation, error) {
+func (t *translations) get(s *source, kind rewritepaths.Kind) (*translation, error) {
 	result, err, _ := t.flights.Do(s.id.path, func() (any, error) {
 		if cached, ok := t.cache.translation(s.id); ok {
 			return cached, nil
@@ -119,14 +119,14 @@ func (t *translations) get(s *source, kind relocate.Kind) (*translation, error) 
 	return result.(*translation), nil
 }
 
-func (t *translations) translate(s *source, kind relocate.Kind) ([]byte, error) {
+func (t *translations) translate(s *source, kind rewritepaths.Kind) ([]byte, error) {
 	mapping := s.folder.mapping
 	switch kind {
-	case relocate.KindManifestList:
-		return t.translateParent(s, relocate.KindManifest, mapping.ManifestList)
-	case relocate.KindManifest:
-		return t.translateParent(s, relocate.KindPositionDeletes, mapping.Manifest)
-	case relocate.KindPositionDeletes:
+	case rewritepaths.KindManifestList:
+		return t.translateParent(s, rewritepaths.KindManifest, mapping.ManifestList)
+	case rewritepaths.KindManifest:
+		return t.translateParent(s, rewritepaths.KindPositionDeletes, mapping.Manifest)
+	case rewritepaths.KindPositionDeletes:
 		var out bytes.Buffer
 		err := mapping.PositionDeletes(&out, s.file, s.id.size)
 		return out.Bytes(), err

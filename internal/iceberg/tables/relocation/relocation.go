@@ -8,9 +8,9 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/iceberg/rewritepaths"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/snapshot"
 )
@@ -31,9 +31,9 @@ const (
 // Resolver is called for each file that another refers to. It returns the length of that file's copy.
 type Resolver func(location string, role Role) (int64, error)
 
-// Relocation translates a table for another location. It adds korvet's own files and properties to package relocate.
+// Relocation translates a table for another location. It adds korvet's own files and properties to package rewritepaths.
 type Relocation struct {
-	visible, hidden relocate.Mapping
+	visible, hidden rewritepaths.Mapping
 	// Identity, if set, makes the translation a table of its own, which can exist beside the original.
 	Identity *Identity
 }
@@ -60,13 +60,13 @@ func (id *Identity) apply(properties map[string]string) {
 // New returns the translation between two locations of a table.
 func New(from, to string) *Relocation {
 	return &Relocation{
-		visible: relocate.Mapping{From: from, To: to},
-		hidden:  relocate.Mapping{From: manifest.HiddenFolder(from), To: manifest.HiddenFolder(to)},
+		visible: rewritepaths.Mapping{From: from, To: to},
+		hidden:  rewritepaths.Mapping{From: manifest.HiddenFolder(from), To: manifest.HiddenFolder(to)},
 	}
 }
 
 // MappingOf returns the mapping for a file of the table, and for the paths in it.
-func (r *Relocation) MappingOf(location string) relocate.Mapping {
+func (r *Relocation) MappingOf(location string) rewritepaths.Mapping {
 	if manifest.InFolder(r.hidden.From, location) {
 		return r.hidden
 	}
@@ -102,7 +102,7 @@ func IsCurrentRoot(s *tables.State, location string) bool {
 
 // List translates a file that lists others: one with RoleManifest or above.
 func (r *Relocation) List(role Role, data []byte, resolve Resolver) ([]byte, error) {
-	as := func(role Role) relocate.Sizer {
+	as := func(role Role) rewritepaths.Sizer {
 		return func(location string) (int64, error) { return resolve(location, role) }
 	}
 
@@ -183,16 +183,16 @@ func (r *Relocation) properties(s *tables.State) (_ map[string]string, err error
 		}
 	}
 
-	erasure := eraser.ErasureOf(s)
+	erasure := expunge.ErasureOf(s)
 	if erasure.Stage == "" {
 		return properties, nil
 	}
 
-	if erasure.Stage == eraser.StageGrace {
+	if erasure.Stage == expunge.StageGrace {
 		// The final check searches the version in which the history was cut. That one stays behind, so cut again.
-		erasure.Stage = eraser.StageFiles
+		erasure.Stage = expunge.StageFiles
 	}
-	erasure.FirstCut = eraser.ErasureCut{} // Its times say nothing about the objects of another store.
+	erasure.FirstCut = expunge.ErasureCut{} // Its times say nothing about the objects of another store.
 	erasure.CutVersion, err = r.optionalPath(erasure.CutVersion)
 	maps.Copy(properties, erasure.Properties())
 	return properties, err

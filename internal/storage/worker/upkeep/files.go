@@ -9,8 +9,8 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/cleanup"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/evolve"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/scan"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
@@ -101,7 +101,7 @@ func (m *Maintainer) maintainFiles(
 		limit := max(c.RetentionBytes/filesPerRetention, minTargetBytes)
 		settings.Merge.TargetBytes = min(settings.Merge.TargetBytes, limit)
 	}
-	if erasure := eraser.ErasureOf(s); erasure.Running() && m.Erase != nil {
+	if erasure := expunge.ErasureOf(s); erasure.Running() && m.Erase != nil {
 		if err := m.reportStep(ctx, job, &topic.erasureFailed, "erase", m.Erase(ctx, job, settings)); err != nil {
 			return "erase", err
 		}

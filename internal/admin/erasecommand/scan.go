@@ -1,4 +1,4 @@
-package erase
+package erasecommand
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/objstore"
 )
@@ -124,7 +124,7 @@ func (t *Target) try(ctx context.Context, c *check) (trial, error) {
 	}
 
 	result := untried
-	err = eraser.Eraser{Table: t.Table}.EachDeletion(ctx, s, func(files map[int32][]manifest.File) error {
+	err = expunge.Steps{Table: t.Table}.EachDeletion(ctx, s, func(files map[int32][]manifest.File) error {
 		result = failed
 		return t.scan(ctx, s, checks{c}, files, func(v verdict, _ *kgo.Record) error {
 			if v == matching {

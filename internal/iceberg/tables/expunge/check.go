@@ -1,4 +1,4 @@
-package eraser
+package expunge
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 
 // OldestKept returns the version in which an erasure cut the history. Its files were not deleted, even if the table has
 // dropped them since. The result is nil once maintenance has removed that version or its files.
-func (x Eraser) OldestKept(ctx context.Context, current *tables.State, e *Erasure) (*tables.State, error) {
+func (x Steps) OldestKept(ctx context.Context, current *tables.State, e *Erasure) (*tables.State, error) {
 	v, err := x.Table.Chain.At(ctx, e.CutVersion)
 	if errors.Is(err, objstore.ErrNotFound) {
 		return nil, nil
@@ -40,7 +40,7 @@ func (x Eraser) OldestKept(ctx context.Context, current *tables.State, e *Erasur
 
 // EachDeletion calls each with the data files from which an engine's snapshot has deleted rows, by partition. It begins
 // with the newest snapshot, and omits those whose parent has expired.
-func (x Eraser) EachDeletion(ctx context.Context, s *tables.State, each func(map[int32][]manifest.File) error) error {
+func (x Steps) EachDeletion(ctx context.Context, s *tables.State, each func(map[int32][]manifest.File) error) error {
 	for _, n := range slices.Backward(s.Snapshots()) {
 		if n.Own || n.Operation == string(table.OpReplace) {
 			continue
@@ -116,7 +116,7 @@ func removals(s *tables.State, logEnds map[int32]int64) (sum int64) {
 // Every erasure replaces objects, so in a versioned bucket it leaves old versions from before its own cut. A repeated
 // one would never find the bucket clean, unless it keeps the first one's period. That holds until more rows are
 // removed.
-func (x Eraser) ErasedObjects(ctx context.Context, s *tables.State, e *Erasure) (objstore.Period, error) {
+func (x Steps) ErasedObjects(ctx context.Context, s *tables.State, e *Erasure) (objstore.Period, error) {
 	if len(e.Refs) > 0 { // their files have outlasted the erasure
 		e.FirstCut = ErasureCut{}
 		return objstore.Period{WrittenBefore: time.UnixMilli(e.CutMs)}, nil

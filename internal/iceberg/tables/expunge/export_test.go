@@ -1,4 +1,4 @@
-package eraser
+package expunge
 
 import (
 	"context"
@@ -8,6 +8,6 @@ import (
 
 var ErrNoCleanup = errNoCleanup
 
-func (x Eraser) MarkSweep(ctx context.Context, fence, untilMs int64) (*tables.State, error) {
+func (x Steps) MarkSweep(ctx context.Context, fence, untilMs int64) (*tables.State, error) {
 	return x.markSweep(ctx, fence, untilMs)
 }

@@ -1,4 +1,4 @@
-package eraser
+package expunge
 
 import (
 	"context"
@@ -91,12 +91,12 @@ func copiedSinceEngine(s *tables.State) bool {
 	return false
 }
 
-// Eraser changes a table for an erasure. Any process may call Request and Close; the rest is for the storage worker.
-type Eraser struct{ Table *tables.Table }
+// Steps are the changes that an erasure makes to a table. Any process may call Request and Close; the rest is for the storage worker.
+type Steps struct{ Table *tables.Table }
 
 // Request asks for an erasure, and returns it. It joins a running one with the same grace, unless an engine has
 // committed since that began. logEnds are the partitions' ends in Redis.
-func (x Eraser) Request(
+func (x Steps) Request(
 	ctx context.Context, now time.Time, grace time.Duration, logEnds map[int32]int64,
 ) (e Erasure, err error) {
 	err = x.Table.WithLatest(ctx, func(s *tables.State) error {
@@ -157,14 +157,14 @@ func (e *Erasure) Covers(s *tables.State, logEnds map[int32]int64) bool {
 }
 
 // Close records that nothing is left of an erasure's rows, so that the next request counts from its own time.
-func (x Eraser) Close(ctx context.Context, e Erasure) error {
+func (x Steps) Close(ctx context.Context, e Erasure) error {
 	e.SinceMs = 0
 	return x.Save(ctx, 0, &e, nil)
 }
 
 // Save stores an erasure's progress. If evict is not nil, it returns offsets to which tables.State.Erased is raised. A
 // fence of 0 is not checked.
-func (x Eraser) Save(ctx context.Context, fence int64, e *Erasure, evict func(*tables.State) map[int32]int64) error {
+func (x Steps) Save(ctx context.Context, fence int64, e *Erasure, evict func(*tables.State) map[int32]int64) error {
 	return x.whileCurrent(ctx, fence, e, func(s *tables.State) error {
 		properties := e.Properties()
 		if evict != nil {
@@ -180,7 +180,7 @@ func (x Eraser) Save(ctx context.Context, fence int64, e *Erasure, evict func(*t
 }
 
 // whileCurrent is Table.WithLatest, provided that the table still has this erasure.
-func (x Eraser) whileCurrent(ctx context.Context, fence int64, e *Erasure, do func(*tables.State) error) error {
+func (x Steps) whileCurrent(ctx context.Context, fence int64, e *Erasure, do func(*tables.State) error) error {
 	return x.Table.WithLatest(ctx, func(s *tables.State) error {
 		if ErasureOf(s).RequestedMs != e.RequestedMs {
 			return ErrReplaced

@@ -1,4 +1,4 @@
-package eraser
+package expunge
 
 import (
 	"context"
@@ -20,7 +20,7 @@ const sweepLimit = 5 * time.Minute
 
 // DeleteFiles deletes every object from before the erasure's cut that no later version refers to. Queries that began
 // before the cut fail from then on. It adds the number of deleted objects to the erasure.
-func (x Eraser) DeleteFiles(ctx context.Context, fence int64, e *Erasure) error {
+func (x Steps) DeleteFiles(ctx context.Context, fence int64, e *Erasure) error {
 	// An unreferenced file may belong to a commit that is still under way. Announcing the sweep first makes that commit
 	// fail, where it would otherwise add a snapshot that names a deleted file.
 	now := x.Table.Chain.Now()
@@ -40,7 +40,7 @@ func (x Eraser) DeleteFiles(ctx context.Context, fence int64, e *Erasure) error 
 }
 
 // markSweep stores tables.SweepProperty, and returns the state afterwards.
-func (x Eraser) markSweep(ctx context.Context, fence int64, untilMs int64) (after *tables.State, err error) {
+func (x Steps) markSweep(ctx context.Context, fence int64, untilMs int64) (after *tables.State, err error) {
 	err = x.Table.WithLatest(ctx, func(s *tables.State) error {
 		if err := s.CheckFence(fence); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package eraser
+package expunge
 
 import (
 	"context"
@@ -24,7 +24,7 @@ const storeClockStep = 1100 * time.Millisecond
 var errNoCleanup = errors.New("the table has gc.enabled=false, so korvet deletes none of its files")
 
 // BeginRewrites sets the erasure's FileSequence, and removes deleted and superseded records from the hidden files.
-func (x Eraser) BeginRewrites(ctx context.Context, fence int64, e *Erasure, r merge.Rules) error {
+func (x Steps) BeginRewrites(ctx context.Context, fence int64, e *Erasure, r merge.Rules) error {
 	s, err := x.Table.State(ctx)
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (x Eraser) BeginRewrites(ctx context.Context, fence int64, e *Erasure, r me
 }
 
 // RewriteFiles is merge.Run for only the data files from which the erasure must remove rows.
-func (x Eraser) RewriteFiles(ctx context.Context, fence int64, e *Erasure, r merge.Rules) (merge.Result, error) {
+func (x Steps) RewriteFiles(ctx context.Context, fence int64, e *Erasure, r merge.Rules) (merge.Result, error) {
 	s, err := x.Table.State(ctx)
 	if err != nil {
 		return merge.Result{}, err
@@ -53,7 +53,7 @@ func (x Eraser) RewriteFiles(ctx context.Context, fence int64, e *Erasure, r mer
 
 // CutHistory commits a snapshot with new manifests, and expires all earlier ones but those of tags and branches. It
 // sets the erasure's CutMs, CutVersion and Refs.
-func (x Eraser) CutHistory(ctx context.Context, fence int64, e *Erasure) error {
+func (x Steps) CutHistory(ctx context.Context, fence int64, e *Erasure) error {
 	if !wait.Sleep(ctx, storeClockStep) { // so that the rewrites' manifests count as older
 		return ctx.Err()
 	}

@@ -1,6 +1,6 @@
-// Package erase is korvet tables erase. It has package erasure remove the bytes of a table's deleted rows, and then
+// Package erasecommand is korvet tables erase. It has package erasure remove the bytes of a table's deleted rows, and then
 // finds and reports the places that may still hold them.
-package erase
+package erasecommand
 
 import (
 	"cmp"
@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/operations/erasure"
@@ -59,17 +59,17 @@ type Remainder struct {
 
 // Report is the state of an erasure.
 type Report struct {
-	Topic       string       `json:"topic"`
-	Complete    bool         `json:"complete"`
-	RequestedMs int64        `json:"requested"` // it covers the rows that were deleted before
-	Stage       eraser.Stage `json:"stage"`
-	Rewritten   int          `json:"files_rewritten"`
-	Deleted     int          `json:"files_deleted"`
-	RedisFiles  []string     `json:"redis_rewritten"` // the servers whose files on disk were written anew
-	Searched    bool         `json:"searched"`        // the table's records were compared with Options.Searches
-	Proven      bool         `json:"search_proven"`   // each has matched where rows were deleted
-	Remaining   []Remainder  `json:"remaining"`
-	Backups     []string     `json:"backups"` // the places with backups, which an erasure does not reach
+	Topic       string        `json:"topic"`
+	Complete    bool          `json:"complete"`
+	RequestedMs int64         `json:"requested"` // it covers the rows that were deleted before
+	Stage       expunge.Stage `json:"stage"`
+	Rewritten   int           `json:"files_rewritten"`
+	Deleted     int           `json:"files_deleted"`
+	RedisFiles  []string      `json:"redis_rewritten"` // the servers whose files on disk were written anew
+	Searched    bool          `json:"searched"`        // the table's records were compared with Options.Searches
+	Proven      bool          `json:"search_proven"`   // each has matched where rows were deleted
+	Remaining   []Remainder   `json:"remaining"`
+	Backups     []string      `json:"backups"` // the places with backups, which an erasure does not reach
 }
 
 // Options adjust an erasure.
@@ -143,7 +143,7 @@ func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
 }
 
 // conclude decides whether an erasure is complete, and records that in the table.
-func (t *Target) conclude(ctx context.Context, r *Report, e eraser.Erasure, accepted []string) error {
+func (t *Target) conclude(ctx context.Context, r *Report, e expunge.Erasure, accepted []string) error {
 	r.Complete = true
 	for i := range r.Remaining {
 		left := &r.Remaining[i]
@@ -152,7 +152,7 @@ func (t *Target) conclude(ctx context.Context, r *Report, e eraser.Erasure, acce
 	}
 
 	var err error
-	x := eraser.Eraser{Table: t.Table}
+	x := expunge.Steps{Table: t.Table}
 	if r.Complete {
 		err = x.Close(ctx, e)
 	} else {
@@ -160,7 +160,7 @@ func (t *Target) conclude(ctx context.Context, r *Report, e eraser.Erasure, acce
 	}
 
 	// After a conflict, the next erasure of the same deletions only counts from an earlier time.
-	if err != nil && !errors.Is(err, eraser.ErrReplaced) && !errors.Is(err, chain.ErrConflict) {
+	if err != nil && !errors.Is(err, expunge.ErrReplaced) && !errors.Is(err, chain.ErrConflict) {
 		return fmt.Errorf("record the end of the erasure: %w", err)
 	}
 	return nil

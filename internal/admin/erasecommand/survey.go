@@ -1,4 +1,4 @@
-package erase
+package erasecommand
 
 import (
 	"context"
@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/operations/erasure"
@@ -20,7 +20,7 @@ import (
 type survey struct {
 	*Target
 	state   *tables.State
-	erasure *eraser.Erasure
+	erasure *expunge.Erasure
 	options *Options
 	checks  checks
 	report  *Report
@@ -32,7 +32,7 @@ func (s *survey) add(place, what, ends string) *Remainder {
 }
 
 func (s *survey) run(ctx context.Context) error {
-	erased, err := eraser.Eraser{Table: s.Table}.ErasedObjects(ctx, s.state, s.erasure)
+	erased, err := expunge.Steps{Table: s.Table}.ErasedObjects(ctx, s.state, s.erasure)
 	if err != nil {
 		return err
 	}

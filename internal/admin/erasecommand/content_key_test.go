@@ -1,4 +1,4 @@
-package erase
+package erasecommand
 
 import (
 	"errors"

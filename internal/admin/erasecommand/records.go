@@ -1,4 +1,4 @@
-package erase
+package erasecommand
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 )
 
@@ -51,7 +51,7 @@ func (s *survey) addFailedTrial(c *check) {
 // checkRecords looks for records that the DELETE could not see, or that were deleted too late for the erasure.
 func (s *survey) checkRecords(ctx context.Context) error {
 	versions := []*tables.State{s.state}
-	oldest, err := eraser.Eraser{Table: s.Table}.OldestKept(ctx, s.state, s.erasure)
+	oldest, err := expunge.Steps{Table: s.Table}.OldestKept(ctx, s.state, s.erasure)
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (s *survey) addUnsearched() {
 
 // checkColumns looks for typed columns that were named after a person, who was a field's name in some JSON value.
 func (s *survey) checkColumns() error {
-	names, err := eraser.ColumnsNamed(s.state, s.checks.matchName)
+	names, err := expunge.ColumnsNamed(s.state, s.checks.matchName)
 	if len(names) > 0 {
 		s.add(PlaceColumns, "the table's schema has the text in the columns "+strings.Join(names, ", "),
 			"only with the topic: copy its records to a new one, and delete it")

@@ -1,10 +1,10 @@
-// Package relocate translates the absolute paths in a table's files, so that the table can be read at another location.
+// Package rewritepaths translates the absolute paths in a table's files, so that the table can be read at another location.
 //
 // Iceberg stores paths in the metadata file, manifest lists, manifests and the rows of position delete files. Data
 // files hold none. A translated file has a new length, which its parent records, so a parent is translated after its
 // children. Only the fields that the specification defines as paths change, never a value that looks like one. The same
 // input always gives the same bytes.
-package relocate
+package rewritepaths
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package relocate
+package rewritepaths
 
 import (
 	"context"

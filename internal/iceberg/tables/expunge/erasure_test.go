@@ -1,4 +1,4 @@
-package eraser_test
+package expunge_test
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/cleanup"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/commit"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/eraser"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/expunge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/tabletest"
@@ -21,8 +21,8 @@ import (
 func TestRequestsJoinAnErasureUntilAnEngineCommits(t *testing.T) {
 	t.Parallel()
 	tb, _ := tabletest.Appended(t)
-	x, now := eraser.Eraser{tb}, time.Now()
-	request := func(logEnd int64) eraser.Erasure {
+	x, now := expunge.Steps{tb}, time.Now()
+	request := func(logEnd int64) expunge.Erasure {
 		now = now.Add(time.Minute)
 		e, err := x.Request(t.Context(), now, time.Second, map[int32]int64{0: logEnd})
 		tabletest.RequireOK(t, err)
@@ -39,7 +39,7 @@ func TestRequestsJoinAnErasureUntilAnEngineCommits(t *testing.T) {
 	if e := request(310); first.Unseen || e.RequestedMs != first.RequestedMs {
 		t.Errorf("after %+v, the next request is %+v", first, e)
 	}
-	first.Stage = eraser.StageDone
+	first.Stage = expunge.StageDone
 	tabletest.RequireOK(t, x.Save(t.Context(), 1, &first, nil))
 	again := request(310)
 	if !again.Running() || again.SinceMs != first.RequestedMs || again.Unseen {
@@ -49,7 +49,7 @@ func TestRequestsJoinAnErasureUntilAnEngineCommits(t *testing.T) {
 	if e := request(315); e.SinceMs != now.UnixMilli() || !e.Unseen {
 		t.Errorf("a request after another DELETE is %+v", e)
 	}
-	if err := x.Save(t.Context(), 1, &again, nil); !errors.Is(err, eraser.ErrReplaced) {
+	if err := x.Save(t.Context(), 1, &again, nil); !errors.Is(err, expunge.ErrReplaced) {
 		t.Errorf("saving the earlier erasure: %v", err)
 	}
 }
@@ -58,7 +58,7 @@ func TestATableWithoutCleanupRefusesAnErasure(t *testing.T) {
 	t.Parallel()
 	tb, _ := tabletest.Appended(t)
 	tabletest.RequireOK(t, tabletest.CommitJSON(t, tb, tabletest.SetProperty("gc.enabled", "false")))
-	if _, err := (eraser.Eraser{tb}).Request(t.Context(), time.Now(), 0, nil); !errors.Is(err, eraser.ErrNoCleanup) {
+	if _, err := (expunge.Steps{tb}).Request(t.Context(), time.Now(), 0, nil); !errors.Is(err, expunge.ErrNoCleanup) {
 		t.Errorf("%v, want errNoCleanup", err)
 	}
 }
@@ -71,7 +71,7 @@ func TestAWideningThatASweepOverlapsIsGivenUp(t *testing.T) {
 	tabletest.Learn(set, `{"ok":"maybe"}`)
 	for _, swept := range []bool{true, false} {
 		if swept {
-			_, err := eraser.Eraser{tb}.MarkSweep(t.Context(), 1, -1)
+			_, err := expunge.Steps{tb}.MarkSweep(t.Context(), 1, -1)
 			tabletest.RequireOK(t, err)
 		}
 		after, _, err := merge.Widen(t.Context(), tb, base, 1, set, nil, tabletest.MergeRules(0).Options)
@@ -102,7 +102,7 @@ func TestAnErasureDeletesYoungOrphansButNoFileOfACommit(t *testing.T) {
 			copied.Location = moved
 			stale := tabletest.Stage(t, tb, tabletest.PositionDeletes(t, tb, data[0], 1))
 
-			x := eraser.Eraser{tb}
+			x := expunge.Steps{tb}
 			e, err := x.Request(ctx, time.Now(), 0, nil)
 			tabletest.RequireOK(t, err)
 			rules := tabletest.MergeRules(1 << 20)
@@ -144,7 +144,7 @@ func TestAnErasureDeletesYoungOrphansButNoFileOfACommit(t *testing.T) {
 func TestAnErasureNamesATagThatIsDroppedTooLateForIt(t *testing.T) {
 	t.Parallel()
 	tb, _ := tabletest.Appended(t)
-	x := eraser.Eraser{tb}
+	x := expunge.Steps{tb}
 	tag := tabletest.JSONObject{
 		"action": "set-snapshot-ref", "ref-name": "audit", "type": "tag",
 		"snapshot-id": tabletest.State(t, tb).Snapshot(),
@@ -169,12 +169,12 @@ func TestAnErasureNamesATagThatIsDroppedTooLateForIt(t *testing.T) {
 func TestARepeatedErasureKeepsTheFirstCutUntilMoreRowsAreRemoved(t *testing.T) {
 	t.Parallel()
 	tb, _ := tabletest.Appended(t)
-	x, ctx := eraser.Eraser{tb}, t.Context()
+	x, ctx := expunge.Steps{tb}, t.Context()
 	erase := func(cutMs, want int64) {
 		t.Helper()
 		e, err := x.Request(ctx, time.Now(), 0, nil)
 		tabletest.RequireOK(t, err)
-		e.Stage, e.CutMs = eraser.StageDone, cutMs
+		e.Stage, e.CutMs = expunge.StageDone, cutMs
 		period, err := x.ErasedObjects(ctx, tabletest.State(t, tb), &e)
 		tabletest.RequireOK(t, errors.Join(err, x.Save(ctx, 0, &e, nil)))
 		if got := period.WrittenBefore.UnixMilli(); got != want {

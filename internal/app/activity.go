@@ -38,11 +38,3 @@ func (p *parts) wakeWorker() {
 		p.worker.storage.Wake()
 	}
 }
-
-// logStartRaised wakes the storage worker for a partition whose log start DeleteRecords has raised.
-func (p *parts) logStartRaised(ref partition.Ref) {
-	p.activity.Touch(ref)
-	if p.worker != nil {
-		p.worker.storage.Wake(ref)
-	}
-}

@@ -2,60 +2,12 @@ package app
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
-	"github.com/korvet-io/korvet/internal/storage/partition"
 )
-
-var errPlacedElsewhere = fmt.Errorf("%w: it is placed on another broker", partition.ErrNotLeader)
-
-// placement implements partition.Dependencies.Placement.
-func (p *parts) placement(ref partition.Ref) error {
-	switch exists, here := p.store.Cluster.Placement(ref.ID, ref.Partition); {
-	case !exists:
-		return partition.ErrUnknownPartition
-	case !here:
-		return errPlacedElsewhere
-	}
-	return nil
-}
-
-// placedOn implements partition.Dependencies.PlacedOn.
-func (p *parts) placedOn(ref partition.Ref) string {
-	nodes := p.store.Cluster.Nodes()
-	self := p.store.Cluster.Self()
-	id, _ := metadata.Leader(nodes, ref.ID, ref.Partition)
-
-	i := slices.IndexFunc(nodes, func(n metadata.Node) bool { return n.ID == id })
-	if i < 0 || id == self.ID { // a rewound Redis may list an earlier process of this broker
-		return ownerName(self)
-	}
-	return ownerName(nodes[i])
-}
-
-// createdOn implements partition.Dependencies.CreatedOn.
-func (p *parts) createdOn(ref partition.Ref) string {
-	t := topicNamed(p.store, ref.Topic)
-	if t == nil || t.ID != ref.ID {
-		return ""
-	}
-	return t.CreatedOn
-}
-
-// assignedEpochsFormat is the first storage format whose brokers serve and name assigned leader epochs.
-const assignedEpochsFormat = 5
-
-// assignsEpochs implements partition.Dependencies.AssignsEpochs. A broker that is cut off only guesses at placement.
-func (p *parts) assignsEpochs() bool {
-	cluster := p.store.Cluster
-	tooOld := func(n metadata.Node) bool { return n.MaxFormat < assignedEpochsFormat && n.ID != cluster.Self().ID }
-	return !cluster.CutOff() && !slices.ContainsFunc(cluster.Nodes(), tooOld)
-}
 
 // followPlacement releases partitions as brokers join and topics are deleted, until ctx ends. That visits every open
 // partition, so without a change it only runs once a minute, for those that were busy.

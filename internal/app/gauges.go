@@ -1,8 +1,6 @@
 package app
 
 import (
-	"time"
-
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
@@ -108,31 +106,3 @@ func (g gauges) cacheUsage() metrics.CacheUsage {
 	}
 	return metrics.CacheUsage{}
 }
-
-// partitionObserver forwards the partitions' events to the metrics, and their failed appends to refusals.
-type partitionObserver struct {
-	metrics  *metrics.Storage
-	refusals *refusals
-}
-
-func (o partitionObserver) AppendDone(records, bytes int, took time.Duration, err error) {
-	o.metrics.Appended(records, bytes, took, err)
-	o.refusals.note(err)
-}
-
-func (o partitionObserver) ReadDone(tier string, bytes int, took time.Duration, err error) {
-	o.metrics.Read(tier, bytes, took, err)
-	if tier == partition.RemoteTier {
-		o.metrics.RemoteRead(bytes, err)
-	}
-}
-
-func (o partitionObserver) ValuesCompressed(p partition.Ref, plain, stored int) {
-	o.metrics.ValuesCompressed(p.Topic, plain, stored)
-}
-
-func (o partitionObserver) ValueCorrupt(partition.Ref) { o.metrics.ValueCorrupt() }
-
-func (o partitionObserver) Fenced(result string) { o.metrics.Fenced(result) }
-
-func (o partitionObserver) Truncated(_ partition.Ref, records int64) { o.metrics.Truncated(records) }

@@ -48,7 +48,7 @@ func newLossRecorder(log *slog.Logger, stale time.Duration) *lossRecorder {
 	}
 }
 
-// recordsLost implements partition.Dependencies.OnLoss.
+// recordsLost notes a loss that a partition has found. It does not block.
 func (r *lossRecorder) recordsLost(l partition.Loss) {
 	id := fmt.Sprintf("%s:%d:%d-%d", l.Ref.TopicID(), l.Ref.Partition, l.From, l.To)
 	r.mu.Lock()

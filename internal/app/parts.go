@@ -205,18 +205,8 @@ func (p *parts) openLogs(options redisio.Options) {
 		Alive: func(topic, id string) bool { return topicExists(p.store, topic, id) },
 	})
 	d := partition.Dependencies{
-		Dictionaries:     p.dictionaries,
-		LocalStore:       p.localStore,
-		Observer:         partitionObserver{p.metrics.Storage, p.refusals},
-		OnLogStartRaised: p.logStartRaised,
-		Placement:        p.placement,
-		PlacedOn:         p.placedOn,
-		CreatedOn:        p.createdOn,
-		AssignsEpochs:    p.assignsEpochs,
-		Log:              p.log.With(componentKey, "partition"),
-		OwnerDead:        p.owner.isGone,
-		OnLoss:           p.losses.recordsLost,
-		MinReplicas:      func(ref partition.Ref) int { return minReplicas(p.store, ref) },
+		LocalStore: p.localStore, Dictionaries: p.dictionaries, Log: p.log.With(componentKey, "partition"),
+		Topics: partitionTopics{p}, Cluster: partitionCluster{p.store, p.owner}, Observer: partitionObserver{p},
 	}
 	if p.owner != nil {
 		d.EpochMemory = p.owner.epoch
@@ -227,16 +217,6 @@ func (p *parts) openLogs(options redisio.Options) {
 	if p.tier != nil {
 		p.shared = p.openShared()
 		d.Remote, d.L0 = p.reader, p.shared
-		d.Held = func(ref partition.Ref) bool { return p.rewind.Held(ref.Topic) }
-	}
-	d.Tiered = func(ref partition.Ref) bool { return p.store.Tables.TableMayHave(ref.ID, ref.Partition) }
-	d.Compacted = func(ref partition.Ref) bool {
-		t := topicNamed(p.store, ref.Topic)
-		return t != nil && t.ID == ref.ID && t.Config.CompactsInTable()
-	}
-	d.Mirrored = func(ref partition.Ref) bool {
-		t := topicNamed(p.store, ref.Topic)
-		return t != nil && t.ID == ref.ID && t.Config.Mirror
 	}
 	p.logs = partition.NewManager(partitionSettings(&p.cfg, owner), d)
 	p.activity = activity.NewReporter(activity.RedisStream{Client: p.localStore.Client}, p.cfg.Namespace, owner)
@@ -390,14 +370,6 @@ func topicNamed(store *metadata.Store, name string) *metadata.Topic {
 func topicExists(store *metadata.Store, topic, id string) bool {
 	t := topicNamed(store, topic)
 	return t != nil && partition.Ref{ID: t.ID}.TopicID() == id
-}
-
-// minReplicas returns a topic's min.insync.replicas from the metadata cache.
-func minReplicas(store *metadata.Store, ref partition.Ref) int {
-	if t := topicNamed(store, ref.Topic); t != nil && t.ID == ref.ID {
-		return t.Config.MinInsyncReplicas
-	}
-	return 1
 }
 
 // checkDefaults refuses to start with a default that the installation's format does not support.

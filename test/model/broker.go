@@ -62,13 +62,20 @@ func (c *errorLog) err() error {
 // nopObserver is an observer that discards all events.
 type nopObserver struct{}
 
-func (nopObserver) AppendDone(int, int, time.Duration, error)  {}
-func (nopObserver) ReadDone(string, int, time.Duration, error) {}
-func (nopObserver) Fenced(string)                              {}
-func (nopObserver) Truncated(partition.Ref, int64)             {}
-func (nopObserver) DictionaryTrained(string)                   {}
-func (nopObserver) ValuesCompressed(partition.Ref, int, int)   {}
-func (nopObserver) ValueCorrupt(partition.Ref)                 {}
+func (nopObserver) DictionaryTrained(string) {}
+
+// brokerView is what a broker knows of the world's topics and of the other brokers.
+type brokerView struct {
+	partition.UniformTopics
+	partition.Standalone
+	w *world
+}
+
+func (v brokerView) Tiered(ref partition.Ref) bool {
+	return v.w.store.Tables.TableMayHave(ref.ID, ref.Partition)
+}
+
+func (v brokerView) OwnerDead(owner string) bool { return v.w.isDead(owner) }
 
 // lease is short, so that a takeover need not wait long.
 const lease = 100 * time.Millisecond
@@ -94,10 +101,8 @@ func (w *world) startBrokerWith(id int, clock *partition.Clock) *broker {
 	b.remote = remote.NewReader(w.openTier(log).Tier, w.remote.reads, nil)
 	b.pages = &interruptibleReads{Store: b.localStore}
 	d := partition.Dependencies{
-		LocalStore: b.pages, Remote: b.remote, Tiered: func(ref partition.Ref) bool {
-			return w.store.Tables.TableMayHave(ref.ID, ref.Partition)
-		},
-		Dictionaries: b.dictionaries, Observer: nopObserver{}, Log: log, OwnerDead: w.isDead, Clock: clock,
+		LocalStore: b.pages, Remote: b.remote, Topics: brokerView{w: w}, Cluster: brokerView{w: w},
+		Dictionaries: b.dictionaries, Log: log, Clock: clock,
 	}
 	d.L0 = w.openL0(ctx, log)
 	b.Manager = partition.NewManager(settings, d)

@@ -23,6 +23,7 @@ type broker struct {
 	moved       bool                  // it believes that the partition is placed elsewhere
 	issued      map[issuedOffset]bool // the offsets that it has acknowledged for new records
 	*partition.Manager
+	partition.NopObserver
 }
 
 func newBroker(w *world, i int) *broker {
@@ -33,17 +34,13 @@ func newBroker(w *world, i int) *broker {
 	s.RequestTimeout = time.Hour // the simulation decides when connections time out
 	d := partition.Dependencies{
 		LocalStore: localStore{w.reads, b}, Replicas: replicas{w}, L0: &w.store, Observer: b, Log: w.log,
-		Placement: b.placement,
-		OnLoss:    func(loss partition.Loss) { w.gaps = append(w.gaps, loss) },
+		Cluster: cluster{b: b},
 		Clock: &partition.Clock{
 			Now: func() time.Duration { return b.clock }, RedisTime: timePlaceholder, Token: w.nextToken,
 		},
 	}
 	if w.opt.Replicas {
-		d.MinReplicas = func(partition.Ref) int { return 2 }
-	}
-	if w.opt.Force {
-		d.OwnerDead = func(string) bool { return w.chance(0.3) }
+		d.Topics = partition.UniformTopics{InSyncReplicas: 2}
 	}
 	b.Manager = partition.NewManager(s, d)
 	return b
@@ -69,8 +66,17 @@ func (b *broker) Append(ref partition.Ref, records *batch.Batch, opt partition.A
 	})
 }
 
-func (b *broker) placement(partition.Ref) error {
-	if b.moved {
+// cluster is a broker's view of the others.
+type cluster struct {
+	partition.Standalone
+	b *broker
+}
+
+// OwnerDead is wrong at random if the run forces takeovers.
+func (c cluster) OwnerDead(string) bool { return c.b.w.opt.Force && c.b.w.chance(0.3) }
+
+func (c cluster) Placement(partition.Ref) error {
+	if c.b.moved {
 		return partition.ErrNotLeader
 	}
 	return nil
@@ -135,12 +141,7 @@ func (s localStore) Delete(_ context.Context, keys redisstream.Keys, topicID str
 
 // The broker's observer: metrics are not simulated.
 
-func (b *broker) AppendDone(int, int, time.Duration, error)  {}
-func (b *broker) ReadDone(string, int, time.Duration, error) {}
-func (b *broker) Fenced(string)                              {}
-func (b *broker) Truncated(partition.Ref, int64)             {}
-func (b *broker) ValuesCompressed(partition.Ref, int, int)   {}
-func (b *broker) ValueCorrupt(partition.Ref)                 {}
+func (b *broker) Lost(loss partition.Loss) { b.w.gaps = append(b.w.gaps, loss) }
 
 // replicas simulates replica acknowledgements, which arrive at a random later step.
 type replicas struct{ w *world }

@@ -113,10 +113,7 @@ func (p *Partition) run(fx *effects) {
 		p.watchers.wake(p.status().wakeBelow())
 	}
 	for _, loss := range fx.losses {
-		p.env.observer.Truncated(p.ref, loss.Records)
-		if p.env.onLoss != nil {
-			p.env.onLoss(loss)
-		}
+		p.env.observer.Lost(loss)
 	}
 }
 

@@ -52,18 +52,6 @@ type Replicator interface {
 	Confirm(id redisio.Identity, minInSync int, done func(error))
 }
 
-// Observer receives events for metrics. Its methods must not block.
-type Observer interface {
-	AppendDone(records, bytes int, took time.Duration, err error)
-	ReadDone(tier string, bytes int, took time.Duration, err error)
-	Fenced(result string)
-	Truncated(p Ref, records int64)
-	// ValuesCompressed reports the size of a batch's values before and after compression.
-	ValuesCompressed(p Ref, plain, stored int)
-	// ValueCorrupt counts a stored value that could not be decoded.
-	ValueCorrupt(p Ref)
-}
-
 // Settings are the broker settings that apply to its partitions.
 type Settings struct {
 	Namespace       string
@@ -118,59 +106,21 @@ type env struct {
 	replicas     Replicator
 	remote       Remote // nil without a remote tier
 	l0           L0
-	tiered       func(Ref) bool
-	compacted    func(Ref) bool // may be nil
-	held         func(Ref) bool
-	mirrored     func(Ref) bool
-	onLoss       func(Loss) // may be nil
-	placement    func(Ref) error
+	topics       Topics
+	cluster      Cluster
 	observer     Observer
 	dictionaries *dictionary.Registry
 	log          *slog.Logger
 	cache        *batchcache.Cache
 	tailRefresh  tailRefreshPolicy
 	takeovers    takeoverLimit
-
-	placedOn      func(Ref) string
-	createdOn     func(Ref) string // may be nil
-	assignsEpochs func() bool
-	usedEpochs    *usedEpochs
+	usedEpochs   *usedEpochs
 
 	now          func() time.Duration // monotonic
 	redisTime    uint64               // overrides Redis's time unless 0
 	token        func() string        // returns a unique random fence token
-	ownerDead    func(owner string) bool
-	minReplicas  func(Ref) int
-	expiryMs     atomic.Int64 // ProducerExpiry, which may change
-	remoteWait   atomic.Int64 // RemoteMaxWait and RemoteSearch, which may change
+	expiryMs     atomic.Int64         // ProducerExpiry, which may change
+	remoteWait   atomic.Int64         // RemoteMaxWait and RemoteSearch, which may change
 	remoteSearch atomic.Int64
 	schedule     func(*Partition) // requests ticks for a partition that is waiting for something
-}
-
-// setDefaults fills in the optional dependencies.
-func (e *env) setDefaults() {
-	if e.mirrored == nil {
-		e.mirrored = func(Ref) bool { return false }
-	}
-	if e.minReplicas == nil {
-		e.minReplicas = func(Ref) int { return 1 }
-	}
-	if e.placement == nil {
-		e.placement = func(Ref) error { return nil }
-	}
-	if e.placedOn == nil {
-		e.placedOn = func(Ref) string { return e.Owner }
-	}
-	if e.assignsEpochs == nil {
-		e.assignsEpochs = func() bool { return true }
-	}
-	if e.l0 == nil {
-		e.l0 = noL0{}
-	}
-	if e.held == nil {
-		e.held = func(Ref) bool { return false }
-	}
-	if e.tiered == nil {
-		e.tiered = func(Ref) bool { return e.remote != nil }
-	}
 }

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,13 +41,14 @@ func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
 		keys[i] = redisstream.NewKeys(m.env.Namespace, ref.Topic, ref.Partition)
 	}
 
-	assigning := m.env.assignsEpochs()
+	assigning := m.env.cluster.AssignsEpochs()
 	missing := map[redisio.Identity][]*missingEpoch{}
 	for i, stored := range m.readLeaders(ctx, keys) {
 		if stored.Unknown {
 			continue
 		}
-		q := m.env.epochRequest(refs[i], keys[i], m.env.placedOn(refs[i]), m.status(refs[i]))
+		owner := cmp.Or(m.env.cluster.PlacedOn(refs[i]), m.env.Owner)
+		q := m.env.epochRequest(refs[i], keys[i], owner, m.status(refs[i]))
 		epoch, ok := stored.EpochFor(&q)
 		epochs[i] = epoch
 		switch {
@@ -137,7 +139,7 @@ func (m *Manager) assignPage(ctx context.Context, page []*missingEpoch) error {
 func (p *Partition) epochBeforeTakeover(ctx context.Context, stored redisstream.Leader) (int32, error) {
 	q := p.env.epochRequest(p.ref, p.keys, p.env.Owner, p.status())
 	epoch, ok := stored.EpochFor(&q)
-	if !ok && p.env.assignsEpochs() {
+	if !ok && p.env.cluster.AssignsEpochs() {
 		assigned, err := p.env.localStore.AssignEpochs(ctx, []redisstream.EpochRequest{q})
 		_, refused := errors.AsType[*redisio.RefusedError](err)
 		if err != nil && !refused { // a Redis that refuses writes can still be read, and begins no new epoch
@@ -165,13 +167,13 @@ func (e *env) epochRequest(ref Ref, keys redisstream.Keys, owner string, last st
 
 // mayBeForgotten reports whether a partition may have had a leader even if the server has no trace of one.
 func (e *env) mayBeForgotten(ref Ref, server redisio.Identity) bool {
-	if e.createdOn == nil {
-		return false
+	if server.Hidden() {
+		return e.cluster.MayBeForgotten(ref, "")
 	}
-	return server.Hidden() || e.createdOn(ref) != e.servers()
+	return e.cluster.MayBeForgotten(ref, e.servers())
 }
 
-// Servers identifies the Redis primaries that hold the logs now. A new topic records it for Dependencies.CreatedOn.
+// Servers identifies the Redis primaries that hold the logs now. A new topic records it for Cluster.MayBeForgotten.
 func (m *Manager) Servers() string { return m.env.servers() }
 
 func (e *env) servers() string { return redisstream.ServerMark("", e.localStore.Identity()) }

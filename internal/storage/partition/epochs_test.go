@@ -13,10 +13,6 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-func placedOn(owner string) func(partition.Ref) string {
-	return func(partition.Ref) string { return owner }
-}
-
 // namedFrom waits until the epoch for Metadata is at least minimum, since LeaderEpochs gives up on a slow Redis.
 func (f *fixture) namedFrom(ref partition.Ref, minimum int32) (epoch int32) {
 	f.t.Helper()
@@ -64,8 +60,10 @@ func newEpochRig(t *testing.T) *epochRig {
 func (r *epochRig) start(owner string, d partition.Dependencies) *fixture {
 	d.Clock, _ = manualClock()
 	d.Clock.RedisTime = r.nowMs
-	d.OwnerDead = func(string) bool { return true }
-	d.CreatedOn = func(partition.Ref) string { return r.createdOn }
+	cluster, _ := d.Cluster.(stubCluster)
+	cluster.OthersDead = true
+	cluster.createdOn = &r.createdOn
+	d.Cluster = cluster
 	f := newBroker(r.t, r.redis, owner, nil, d)
 	redistest.Eventually(r.t, "a connection", f.localStore.Available)
 	return f
@@ -73,7 +71,7 @@ func (r *epochRig) start(owner string, d partition.Dependencies) *fixture {
 
 // bystander starts a broker that believes that another one leads.
 func (r *epochRig) bystander(leader string) *fixture {
-	return r.start("9/a", partition.Dependencies{PlacedOn: placedOn(leader)})
+	return r.start("9/a", partition.Dependencies{Cluster: stubCluster{placedOn: leader}})
 }
 
 // failPower kills a broker together with Redis, which returns with its last snapshot.
@@ -171,7 +169,11 @@ func TestEpochIsAssignedOnAFullRedis(t *testing.T) {
 
 func TestStoredEpochIsNamedAndServedWhileNoneCanBeAssigned(t *testing.T) {
 	for name, prevent := range map[string]func(*epochRig, *partition.Dependencies){
-		"older broker": func(_ *epochRig, d *partition.Dependencies) { d.AssignsEpochs = func() bool { return false } },
+		"older broker": func(_ *epochRig, d *partition.Dependencies) {
+			var joined atomic.Bool
+			joined.Store(true)
+			d.Cluster = stubCluster{olderBroker: &joined}
+		},
 		"writes refused": func(r *epochRig, _ *partition.Dependencies) {
 			r.redis.Do("CONFIG", "SET", "min-replicas-to-write", "1")
 		},
@@ -196,7 +198,7 @@ func TestAssignedEpochIsFencedWhenAnOlderBrokerJoins(t *testing.T) {
 	r.first.mustAppend(r.ref, "a")
 	r.first.close()
 	var joined atomic.Bool
-	f := r.start("1/b", partition.Dependencies{AssignsEpochs: func() bool { return !joined.Load() }})
+	f := r.start("1/b", partition.Dependencies{Cluster: stubCluster{olderBroker: &joined}})
 	epoch := f.bounds(r.ref).LeaderEpoch
 
 	joined.Store(true)

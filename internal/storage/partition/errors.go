@@ -50,7 +50,7 @@ var (
 var ErrTxnInterrupted = fmt.Errorf("%w: redis has lost earlier writes of the producer, so the transaction must abort",
 	ErrOutOfOrderSequence)
 
-// errHeld is the refusal of a partition for which Dependencies.Held is true.
+// errHeld is the refusal of a partition for which Topics.Held is true.
 var errHeld = fmt.Errorf("%w: redis has not been compared with the object store yet", ErrNotLeader)
 
 // classifyError wraps an error of the local tier in one of the errors that callers act on.

@@ -149,10 +149,12 @@ func (s *countingObserver) ValuesCompressed(partition.Ref, int, int) {}
 
 func (s *countingObserver) ValueCorrupt(partition.Ref) {}
 
-func (s *countingObserver) Truncated(_ partition.Ref, n int64) {
+func (s *countingObserver) LogStartRaised(partition.Ref) {}
+
+func (s *countingObserver) Lost(loss partition.Loss) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lost += n
+	s.lost += loss.Records
 }
 
 func (s *countingObserver) truncated() int64 {

@@ -36,7 +36,7 @@ func (h *history) noteOptions(opt *AppendOptions) {
 // knownLogLocked brings the history up to date and returns it. That of a mirror is empty, because its source fills in
 // what Redis has lost.
 func (p *Partition) knownLogLocked() redisstream.KnownLog {
-	if p.env.mirrored(p.ref) {
+	if p.env.topics.Mirrored(p.ref) {
 		return redisstream.KnownLog{}
 	}
 	p.history.extend(&p.log, max(p.log.high, p.replication.acknowledged))

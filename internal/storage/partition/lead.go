@@ -11,7 +11,7 @@ import (
 // ErrNotLeader if that has not succeeded when ctx ends.
 func (m *Manager) Lead(ctx context.Context, ref Ref) (Bounds, error) {
 	p, err := m.get(ref)
-	if err = cmp.Or(err, m.env.placement(ref)); err != nil {
+	if err = cmp.Or(err, m.env.cluster.Placement(ref)); err != nil {
 		return Bounds{}, err
 	}
 	if _, err := p.snapshot(ctx, exactStart); err != nil && !errors.Is(err, ErrNotLeader) {
@@ -27,7 +27,7 @@ func (m *Manager) Lead(ctx context.Context, ref Ref) (Bounds, error) {
 // in Redis since placement last changed. A Read makes that check.
 func (m *Manager) LeaderBounds(ref Ref) (b Bounds, ok bool) {
 	p, err := m.get(ref)
-	if err != nil || m.env.placement(ref) != nil {
+	if err != nil || m.env.cluster.Placement(ref) != nil {
 		return Bounds{}, false
 	}
 	p.mu.Lock()
@@ -36,5 +36,5 @@ func (m *Manager) LeaderBounds(ref Ref) (b Bounds, ok bool) {
 	return p.log.bounds(p.leader.term.epoch), ok
 }
 
-// Placement returns nil for a partition that is placed on this broker. See Dependencies.Placement.
-func (m *Manager) Placement(ref Ref) error { return m.env.placement(ref) }
+// Placement returns nil for a partition that is placed on this broker. See Cluster.Placement.
+func (m *Manager) Placement(ref Ref) error { return m.env.cluster.Placement(ref) }

@@ -125,12 +125,7 @@ func (l *leadership) beginFence(now time.Duration, arrivals uint64) *redisstream
 		MaxSentMs: l.maxSentMs, MinLastSeq: redisstream.BeforeFirst, NowMs: e.redisTime,
 		Clock: e.localStore.ClockOf(l.keys.Stream),
 		// Forcing is always safe: an owner that is still alive is merely replaced.
-		Force: func(owner string) bool {
-			if owner == overdue {
-				return true
-			}
-			return e.ownerDead != nil && e.ownerDead(owner)
-		},
+		Force: func(owner string) bool { return owner == overdue || e.cluster.OwnerDead(owner) },
 	}
 }
 

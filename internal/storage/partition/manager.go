@@ -3,7 +3,6 @@ package partition
 import (
 	"context"
 	"crypto/rand"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -12,65 +11,12 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/batchcache"
-	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
-// Dependencies are the components that a Manager uses.
-type Dependencies struct {
-	LocalStore LocalStore
-	Replicas   Replicator // nil if appends never wait for replicas or the AOF
-	Remote     Remote     // nil without a remote tier
-	L0         L0         // nil without a remote tier
-	// Tiered reports, without I/O, whether the remote tier may have records of a partition. If it is nil, that is
-	// assumed whenever there is a remote tier.
-	Tiered func(Ref) bool
-	// Compacted reports, without I/O, whether a partition is compacted in the remote tier. It may be nil.
-	Compacted func(Ref) bool
-	// Held reports, without blocking, whether a partition must wait because Redis may have forgotten what the object
-	// store knows of its topic. It may be nil.
-	Held func(Ref) bool
-	// Mirrored reports, without I/O, whether a partition belongs to a mirror topic. It may be nil.
-	Mirrored func(Ref) bool
-	// OnLoss is called when acknowledged records are lost for good. It must not block, and may be nil.
-	OnLoss   func(Loss)
-	Observer Observer
-	// Dictionaries holds the topics' zstd dictionaries. If it is nil, none are used.
-	Dictionaries *dictionary.Registry
-	Log          *slog.Logger
-	// Placement returns nil for a partition that is placed on this broker, ErrNotLeader for one placed elsewhere, and
-	// ErrUnknownPartition if its topic is deleted. It must not block. Without it, every partition is placed here.
-	Placement func(Ref) error
-	// PlacedOn returns the owner that a partition is placed on, without I/O. If it is nil, that is this broker.
-	PlacedOn func(Ref) string
-	// CreatedOn returns, without I/O, what Manager.Servers was when a topic was created, or "" if that is unknown. If it
-	// is nil, a partition of which Redis has no trace counts as new.
-	CreatedOn func(Ref) string
-	// AssignsEpochs reports, without I/O, whether leader epochs may be assigned ahead of takeovers. Nil means always.
-	AssignsEpochs func() bool
-	EpochMemory   EpochMemory // may be nil
-	// OwnerDead reports whether an owner's process is known to be dead, so that its lease need not be waited for.
-	OwnerDead func(owner string) bool
-	// MinReplicas returns a topic's min.insync.replicas.
-	MinReplicas func(Ref) int
-	// OnLogStartRaised is called after DeleteBefore has raised a log start. It must not block, and may be nil.
-	OnLogStartRaised func(Ref)
-	// Clock replaces time and randomness in a simulation. It is nil in production.
-	Clock *Clock
-}
-
-// Clock is a simulation's source of time and randomness. A Manager with a Clock has no ticker: the simulation calls
-// Manager.Tick.
-type Clock struct {
-	Now       func() time.Duration // this broker's monotonic clock
-	RedisTime uint64               // used by fences in place of Redis's time, in ms
-	Token     func() string        // returns a unique fence token
-}
-
 // Manager holds a broker's partitions. It is safe for concurrent use.
 type Manager struct {
-	env              *env
-	onLogStartRaised func(Ref) // may be nil
+	env *env
 
 	mu     sync.RWMutex
 	open   map[Ref]*Partition
@@ -90,13 +36,14 @@ const sweepInterval = 20 * time.Millisecond
 // NewManager returns a Manager. It sends nothing to Redis until a partition is used.
 func NewManager(s Settings, d Dependencies) *Manager {
 	m := &Manager{
-		onLogStartRaised: d.OnLogStartRaised,
-		open:             map[Ref]*Partition{},
-		active:           map[*Partition]struct{}{},
-		wakeSweeper:      make(chan struct{}, 1),
-		stop:             make(chan struct{}),
-		done:             make(chan struct{}),
+		open:        map[Ref]*Partition{},
+		active:      map[*Partition]struct{}{},
+		wakeSweeper: make(chan struct{}, 1),
+		stop:        make(chan struct{}),
+		done:        make(chan struct{}),
 	}
+
+	d = d.withDefaults()
 	start := time.Now()
 	m.env = &env{
 		Settings:     s,
@@ -104,25 +51,15 @@ func NewManager(s Settings, d Dependencies) *Manager {
 		replicas:     d.Replicas,
 		remote:       d.Remote,
 		l0:           d.L0,
-		placement:    d.Placement,
-		tiered:       d.Tiered,
-		compacted:    d.Compacted,
-		held:         d.Held,
-		mirrored:     d.Mirrored,
-		onLoss:       d.OnLoss,
+		topics:       d.Topics,
+		cluster:      d.Cluster,
 		observer:     d.Observer,
 		dictionaries: d.Dictionaries,
 		log:          d.Log,
-		ownerDead:    d.OwnerDead,
-		minReplicas:  d.MinReplicas,
 		now:          func() time.Duration { return time.Since(start) },
 		token:        rand.Text,
 		schedule:     m.schedule,
-
-		placedOn:      d.PlacedOn,
-		createdOn:     d.CreatedOn,
-		assignsEpochs: d.AssignsEpochs,
-		usedEpochs:    newUsedEpochs(d.EpochMemory),
+		usedEpochs:   newUsedEpochs(d.EpochMemory),
 	}
 	m.SetProducerExpiry(s.ProducerExpiry)
 	m.SetRemoteWaits(s.RemoteMaxWait, s.RemoteSearch)
@@ -135,7 +72,7 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	m.env.cache = batchcache.New(batchcache.Settings{
 		Bytes: s.TailCacheBytes, ReadAhead: s.ReadAhead, ReadAheadTTL: s.ReadAheadTTL,
 	}, m.env.now)
-	m.env.setDefaults()
+
 	if d.Clock == nil {
 		go m.sweep()
 		go m.sweepProducers()
@@ -324,8 +261,8 @@ func (m *Manager) DeleteBefore(ctx context.Context, ref Ref, offset int64) (int6
 		return -1, err
 	}
 	start, err := p.deleteBefore(ctx, offset)
-	if err == nil && m.onLogStartRaised != nil {
-		m.onLogStartRaised(ref)
+	if err == nil {
+		m.env.observer.LogStartRaised(ref)
 	}
 	return start, err
 }

@@ -20,7 +20,7 @@ type groupMirror interface {
 // ErrNotLeader if the partition is placed on this broker but not led by it yet. An offset before the open segment
 // appears as 0-0, and the leader ignores one beyond the log end. At most 500 groups per partition are mirrored.
 func (m *Manager) Mirror(ctx context.Context, ref Ref, group string, offset int64) error {
-	if offset >= 0 && errors.Is(m.env.placement(ref), ErrNotLeader) { // only the group's coordinator knows the commit
+	if offset >= 0 && errors.Is(m.env.cluster.Placement(ref), ErrNotLeader) { // only the group's coordinator knows the commit
 		return m.mirror(ctx, ref, group, offset)
 	}
 	s := m.status(ref)

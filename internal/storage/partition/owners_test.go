@@ -90,7 +90,7 @@ func TestNewerProcessOfABrokerForcesTheOldOneOut(t *testing.T) {
 	old := newFixture(t, s, "1/a", longLease)
 	old.mustAppend(ref, "a")
 	newer := newBroker(t, s, "1/b", nil, partition.Dependencies{
-		OwnerDead: func(owner string) bool { return owner == "1/a" },
+		Cluster: stubCluster{dead: func(owner string) bool { return owner == "1/a" }},
 	})
 	if got := newer.mustAppend(ref, "b"); got != 1 {
 		t.Errorf("offset %d", got)
@@ -123,8 +123,8 @@ func TestTwoOwnersThatTakeTurnsNeverDuplicateOrLoseRecords(t *testing.T) {
 	var asked atomic.Int64
 	now := func(string) bool { return asked.Add(1)%20 == 0 } // some takeovers are forced
 	brokers := []*fixture{
-		newBroker(t, s, "1/a", nil, partition.Dependencies{OwnerDead: now}),
-		newBroker(t, s, "2/b", nil, partition.Dependencies{OwnerDead: now}),
+		newBroker(t, s, "1/a", nil, partition.Dependencies{Cluster: stubCluster{dead: now}}),
+		newBroker(t, s, "2/b", nil, partition.Dependencies{Cluster: stubCluster{dead: now}}),
 	}
 	var done sync.WaitGroup
 	for p := range int64(4) {

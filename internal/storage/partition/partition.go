@@ -59,7 +59,7 @@ func newPartition(ref Ref, e *env) *Partition {
 		cache:     readCache{batches: batchcache.NewLog[encoding](e.cache)},
 	}
 	p.replication = replication{
-		replicas: e.replicas, stream: s.keys.Stream, minInSync: e.minReplicas(ref), producers: &p.producers,
+		replicas: e.replicas, stream: s.keys.Stream, minInSync: e.topics.MinReplicas(ref), producers: &p.producers,
 	}
 	p.queue = appendQueue{appender: redisstream.NewAppender(s.keys), producers: &p.producers}
 	p.reader = logReader{scope: s, source: p, cache: &p.cache}
@@ -80,7 +80,7 @@ func (p *Partition) advance(now time.Duration, fx *effects) {
 		return
 	}
 
-	if err := p.env.placement(p.ref); err != nil {
+	if err := p.env.cluster.Placement(p.ref); err != nil {
 		if !p.repair.pending() || !errors.Is(err, ErrNotLeader) {
 			p.repair = repair{}
 			p.resign(err, now, fx)

@@ -27,7 +27,7 @@ func (p *Partition) status() status {
 
 // snapshot implements logSource.
 func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, error) {
-	if err := p.env.placement(p.ref); err != nil {
+	if err := p.env.cluster.Placement(p.ref); err != nil {
 		return snapshot{}, err
 	}
 	p.mu.Lock()

@@ -20,16 +20,6 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-// nopObserver ignores all events.
-type nopObserver struct{}
-
-func (nopObserver) AppendDone(int, int, time.Duration, error)  {}
-func (nopObserver) ReadDone(string, int, time.Duration, error) {}
-func (nopObserver) Fenced(string)                              {}
-func (nopObserver) Truncated(partition.Ref, int64)             {}
-func (nopObserver) ValuesCompressed(partition.Ref, int, int)   {}
-func (nopObserver) ValueCorrupt(partition.Ref)                 {}
-
 // fixture is a broker's partitions over a real Redis.
 type fixture struct {
 	*partition.Manager
@@ -68,9 +58,6 @@ func newBrokerOn(
 	d.Log = slog.New(slog.DiscardHandler)
 	if d.LocalStore == nil {
 		d.LocalStore = localStore
-	}
-	if d.Observer == nil {
-		d.Observer = nopObserver{}
 	}
 	settings := partition.NewSettings(config.Defaults())
 	settings.Owner = owner

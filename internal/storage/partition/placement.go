@@ -10,7 +10,7 @@ import (
 // Requests check placement themselves; this covers partitions that receive none.
 func (m *Manager) Rebalance() {
 	for _, p := range m.partitions() {
-		err := m.env.placement(p.ref)
+		err := m.env.cluster.Placement(p.ref)
 		if err == nil {
 			continue
 		}

@@ -18,12 +18,7 @@ import (
 
 // movable places every partition on the broker while moved is false.
 func movable(moved *atomic.Bool) partition.Dependencies {
-	return partition.Dependencies{Placement: func(partition.Ref) error {
-		if moved.Load() {
-			return partition.ErrNotLeader
-		}
-		return nil
-	}}
+	return partition.Dependencies{Cluster: stubCluster{moved: moved}}
 }
 
 func TestMovedPartitionIsDrainedAndReleased(t *testing.T) {
@@ -56,8 +51,7 @@ func TestMovedPartitionIsDrainedAndReleased(t *testing.T) {
 func TestPartitionPlacedElsewhereIsRefusedButDescribed(t *testing.T) {
 	s, ref, ctx := redistest.Start(t), newRef("t"), t.Context()
 	var moved atomic.Bool
-	d := movable(&moved)
-	d.PlacedOn = placedOn("2/b")
+	d := partition.Dependencies{Cluster: stubCluster{moved: &moved, placedOn: "2/b"}}
 	f := newBroker(t, s, "1/a", longLease, d)
 	f.mustAppend(ref, "a")
 	moved.Store(true)
@@ -101,9 +95,9 @@ func TestBatchCannotOvertakeOneRefusedForPlacement(t *testing.T) {
 func TestReplacedLeaderServesItsSuccessorsRecords(t *testing.T) {
 	s, ref := redistest.Start(t), newRef("t")
 	clock, pass := manualClock()
-	old := newBroker(t, s, "1/a", nil, partition.Dependencies{Clock: clock, PlacedOn: placedOn("2/b")})
+	old := newBroker(t, s, "1/a", nil, partition.Dependencies{Clock: clock, Cluster: stubCluster{placedOn: "2/b"}})
 	old.mustAppend(ref, "a")
-	newBroker(t, s, "2/b", nil, partition.Dependencies{OwnerDead: func(string) bool { return true }}).mustAppend(ref,
+	newBroker(t, s, "2/b", nil, partition.Dependencies{Cluster: othersDead}).mustAppend(ref,
 		"b")
 	pass(time.Minute)
 	stored, _ := old.readStatus(ref)
@@ -153,7 +147,7 @@ func TestReplacedLeaderReportsItsSuccessorsLogEnd(t *testing.T) {
 	s, ref := redistest.Start(t), newRef("t")
 	old, _ := manualBroker(t, s)
 	old.mustAppend(ref, "a")
-	newBroker(t, s, "2/b", nil, partition.Dependencies{OwnerDead: func(string) bool { return true }}).mustAppend(ref,
+	newBroker(t, s, "2/b", nil, partition.Dependencies{Cluster: othersDead}).mustAppend(ref,
 		"b")
 	if end := old.bounds(ref).HighWatermark; end != 2 {
 		t.Errorf("the high watermark is %d, want 2", end)

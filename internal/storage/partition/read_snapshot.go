@@ -57,7 +57,7 @@ func (r *logReader) loadSnapshot(ctx context.Context) (s snapshot, err error) {
 	switch {
 	case err != nil:
 		return s, readError(err)
-	case !before.current && r.env.held(r.ref):
+	case !before.current && r.env.topics.Held(r.ref):
 		return s, errHeld
 	case found.TopicID > r.topicID:
 		return s, fmt.Errorf("%w: the topic was deleted and re-created", ErrUnknownPartition)
@@ -85,7 +85,7 @@ func (r *logReader) mayBeLost(before status, found *redisstream.PartitionStatus)
 	end := redisstream.EndOffset(found.LastSeq)
 	missing := found.Owner == "" && end == 0 && len(found.Epochs) == 0
 	shorter := end < before.minEnd() && found.Epoch <= before.LeaderEpoch // a later leader would have repaired it
-	return (missing || shorter) && r.env.tiered(r.ref)
+	return (missing || shorter) && r.env.topics.Tiered(r.ref)
 }
 
 // behindTable reports whether a log that this broker has not led on this Redis server will take its end or its start

@@ -45,7 +45,7 @@ func (p *Partition) releasedLocked() *snapshot {
 
 // readSnapshot implements logSource.
 func (p *Partition) readSnapshot(ctx context.Context, start freshness, req ReadRequest) (snapshot, error) {
-	if !p.released.ended.Load() && p.env.placement(p.ref) == nil {
+	if !p.released.ended.Load() && p.env.cluster.Placement(p.ref) == nil {
 		if s, ok, err := p.releasedSnapshot(ctx, start, &req); ok {
 			return s, err
 		}
@@ -122,7 +122,7 @@ func (p *Partition) loadReleased(ctx context.Context, req *ReadRequest) (snapsho
 
 // epochNeedsFence reports whether a released log is served in an epoch that older brokers name only after a fence.
 func (p *Partition) epochNeedsFence(s *snapshot) bool {
-	return s.epoch != s.registry.Epoch && !p.env.assignsEpochs()
+	return s.epoch != s.registry.Epoch && !p.env.cluster.AssignsEpochs()
 }
 
 func (p *Partition) checkReleasedInBackground(s *snapshot) {

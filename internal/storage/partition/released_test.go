@@ -31,7 +31,7 @@ func restartAfter(t *testing.T, end func(*redistest.Server, *fixture)) *restarte
 	r.epoch = old.bounds(r.ref).LeaderEpoch
 	end(r.redis, old)
 	r.fixture = newBroker(t, r.redis, "1/b", nil, partition.Dependencies{
-		Observer: r.observer, OwnerDead: func(string) bool { return true },
+		Observer: r.observer, Cluster: othersDead,
 	})
 	redistest.Eventually(t, "a connection", r.localStore.Available)
 	return r

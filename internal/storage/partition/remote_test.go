@@ -100,7 +100,7 @@ func cachedTiers(
 	open := func(owner string) *fixture {
 		return newBroker(t, s, owner, func(s *partition.Settings) {
 			s.TailCacheBytes, s.RemoteMaxWait, s.RemoteSearch = cacheBytes, 100*time.Millisecond, 100*time.Millisecond
-		}, partition.Dependencies{Remote: remote, Observer: o, Tiered: func(partition.Ref) bool { return false }})
+		}, partition.Dependencies{Remote: remote, Observer: o, Topics: partition.UniformTopics{IsTiered: false}})
 	}
 	f, ref := open("1/a"), newRef("t")
 	for i := 0; i < 60; i += 10 {
@@ -208,7 +208,7 @@ func TestAMissingLogIsEmptyIfTheTableSaysSo(t *testing.T) {
 	} {
 		remote := &fakeRemote{held: c.held, fail: c.fail}
 		f := newBroker(t, redistest.Start(t), "1/a", nil, partition.Dependencies{
-			Remote: remote, Tiered: func(partition.Ref) bool { return true },
+			Remote: remote, Topics: partition.UniformTopics{IsTiered: true},
 		})
 		b, err := f.Bounds(t.Context(), newRef("t"))
 		if !errors.Is(err, c.want) || b.HighWatermark != 0 {
@@ -220,7 +220,7 @@ func TestAMissingLogIsEmptyIfTheTableSaysSo(t *testing.T) {
 // A takeover and an append during another request's read of the log end must not be mistaken for a loss.
 func TestALogThatGrowsWhileItsEndIsReadIsNotLost(t *testing.T) {
 	s, ref := redistest.Start(t), newRef("t")
-	remote := partition.Dependencies{Remote: &fakeRemote{}, Tiered: func(partition.Ref) bool { return true }}
+	remote := partition.Dependencies{Remote: &fakeRemote{}, Topics: partition.UniformTopics{IsTiered: true}}
 	first := newBroker(t, s, "1/a", nil, remote)
 	first.mustAppend(ref, numbers(0, 10)...)
 	first.close()

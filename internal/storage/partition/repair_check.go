@@ -53,7 +53,7 @@ func (p *Partition) uncheckedHistory() (h history, unchecked bool) {
 func (p *Partition) checkEpochs(ctx context.Context, h history) (done bool) {
 	fork := h.End
 	var stored redisstream.PartitionStatus
-	if p.env.placement(p.ref) != nil {
+	if p.env.cluster.Placement(p.ref) != nil {
 		var err error
 		stored, err = p.env.localStore.ReadStatus(ctx, p.keys)
 		if err != nil {

@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"sync"
@@ -27,19 +28,24 @@ type rewinding struct {
 
 func newRewinding(t *testing.T, change func(*partition.Settings), d partition.Dependencies) *rewinding {
 	r := &rewinding{redis: redistest.Start(t), ref: newRef("t")}
-	d.OnLoss = func(loss partition.Loss) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.losses = append(r.losses, loss)
-	}
-	d.Placement = func(partition.Ref) error {
-		if r.elsewhere.Load() {
-			return partition.ErrNotLeader
-		}
-		return nil
-	}
+	d.Observer = lossObserver{cmp.Or[partition.Observer](d.Observer, partition.NopObserver{}), r}
+	d.Cluster = stubCluster{moved: &r.elsewhere}
 	r.fixture = newBroker(t, r.redis, "1/a", change, d)
 	return r
+}
+
+// lossObserver records losses, and passes all events on.
+type lossObserver struct {
+	partition.Observer
+	r *rewinding
+}
+
+func (o lossObserver) Lost(loss partition.Loss) {
+	o.Observer.Lost(loss)
+
+	o.r.mu.Lock()
+	defer o.r.mu.Unlock()
+	o.r.losses = append(o.r.losses, loss)
 }
 
 // rewind restarts Redis from its snapshot, and waits until the broker has noticed the new server.
@@ -265,7 +271,7 @@ func TestRepairAfterAnIdleLeaderShowsNoTruncation(t *testing.T) {
 	r.mustAppend(r.ref, "b")
 	epoch := r.bounds(r.ref).LeaderEpoch
 	r.rewind()
-	idle := newBroker(t, r.redis, "2/b", nil, partition.Dependencies{OwnerDead: func(string) bool { return true }})
+	idle := newBroker(t, r.redis, "2/b", nil, partition.Dependencies{Cluster: othersDead})
 	if _, err := idle.Lead(t.Context(), r.ref); err != nil {
 		t.Fatal(err)
 	}
@@ -298,7 +304,7 @@ func TestRepairKeepsDeletedRecordsDeleted(t *testing.T) {
 
 func TestMirrorIsLeftToItsSourceAfterALoss(t *testing.T) {
 	t.Parallel()
-	r := newRewinding(t, nil, partition.Dependencies{Mirrored: func(partition.Ref) bool { return true }})
+	r := newRewinding(t, nil, partition.Dependencies{Topics: partition.UniformTopics{IsMirror: true}})
 	r.mustAppend(r.ref, "a")
 	r.redis.Do("SAVE")
 	r.mustAppend(r.ref, "b")

@@ -16,7 +16,7 @@ import (
 // replicated returns a broker configured for one Redis replica, which the gate simulates.
 func replicated(t *testing.T, s *redistest.Server, g *gate, o partition.Observer) *fixture {
 	return newBroker(t, s, "1/a", nil, partition.Dependencies{
-		Replicas: g, Observer: o, MinReplicas: func(partition.Ref) int { return 2 },
+		Replicas: g, Observer: o, Topics: partition.UniformTopics{InSyncReplicas: 2},
 	})
 }
 

@@ -57,7 +57,7 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 	// A new Redis server may be an old snapshot. Its topics are held until it has been compared with the object store,
 	// because records that were accepted before then could go to a topic that has since been deleted.
 	last := t.partition.status()
-	if last.server != c.Identity() && t.env.held(t.ref) {
+	if last.server != c.Identity() && t.env.topics.Held(t.ref) {
 		t.partition.onFenceFailed(errHeld)
 		return
 	}
@@ -65,7 +65,7 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 	t.conn = c
 	q := &t.request
 	q.LastEpoch = last.LeaderEpoch
-	q.Tiered = t.env.tiered(t.ref)
+	q.Tiered = t.env.topics.Tiered(t.ref)
 	q.LargeEntries = t.partition.queue.appender.HasLargeEntries()
 	q.MinEnd = last.minEnd()
 	q.NewEpoch = last.ledOnOther(c.Identity())
@@ -91,7 +91,7 @@ func (t *takeover) askRemoteAndFence() {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	held, err := t.env.remote.Describe(ctx, t.ref)
 	cancel()
-	if err != nil && t.request.Tiered && t.env.compacted != nil && t.env.compacted(t.ref) {
+	if err != nil && t.request.Tiered && t.env.topics.Compacted(t.ref) {
 		t.partition.onFenceFailed(fmt.Errorf("%w: %w: %w", ErrRemoteUnavailable, errTableUnchecked, err))
 		return
 	}

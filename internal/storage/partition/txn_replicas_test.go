@@ -12,7 +12,7 @@ func TestTransactionsWaitForReplicasWhateverTheTopicRequires(t *testing.T) {
 	s, ref := redistest.Start(t), newRef("t")
 	lead := func(owner string, g *gate) *fixture {
 		return newBroker(t, s, owner, nil,
-			partition.Dependencies{Replicas: g, OwnerDead: func(string) bool { return true }})
+			partition.Dependencies{Replicas: g, Cluster: othersDead})
 	}
 	plain, transactional := partition.AppendOptions{MinReplicas: 1},
 		partition.AppendOptions{AllReplicas: true, MinReplicas: 1, TxnSerial: 1}

@@ -203,8 +203,8 @@ func TestLastStableOffsetWaitsForTheMarkersReplicas(t *testing.T) {
 	lead := func(owner string, g *gate) *fixture {
 		return newBroker(t, s, owner, nil,
 			partition.Dependencies{
-				Replicas: g, OwnerDead: func(string) bool { return true },
-				MinReplicas: func(partition.Ref) int { return 2 },
+				Replicas: g, Cluster: othersDead,
+				Topics: partition.UniformTopics{InSyncReplicas: 2},
 			})
 	}
 	g := &gate{connected: 1}

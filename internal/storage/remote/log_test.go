@@ -37,15 +37,6 @@ type tieredLog struct {
 	written    atomic.Int64 // records acknowledged
 }
 
-type noObserver struct{}
-
-func (noObserver) AppendDone(int, int, time.Duration, error)  {}
-func (noObserver) ReadDone(string, int, time.Duration, error) {}
-func (noObserver) Fenced(string)                              {}
-func (noObserver) Truncated(partition.Ref, int64)             {}
-func (noObserver) ValuesCompressed(partition.Ref, int, int)   {}
-func (noObserver) ValueCorrupt(partition.Ref)                 {}
-
 func newTieredLog(t testing.TB, s ReaderSettings) *tieredLog {
 	w := &tieredLog{rig: newRig(t, s), redis: redistest.Start(t)}
 	w.localStore = w.openLocalStore()
@@ -70,7 +61,7 @@ func (w *tieredLog) broker(owner string) *partition.Manager {
 	s := partition.NewSettings(config.Defaults())
 	s.Owner, s.TailCacheBytes, s.RemoteMaxWait = owner, 20<<10, time.Minute
 	m := partition.NewManager(s, partition.Dependencies{
-		LocalStore: w.openLocalStore(), Remote: NewReader(w.tier, w.reader.ReaderSettings, nil), Observer: noObserver{},
+		LocalStore: w.openLocalStore(), Remote: NewReader(w.tier, w.reader.ReaderSettings, nil),
 		Log: slog.New(slog.DiscardHandler),
 	})
 	w.Cleanup(func() { w.close(m) })

@@ -40,8 +40,8 @@ func (r *Restore) copyLogs(ctx context.Context) error {
 // openBackupLogs leads the backup's partitions, because ending their open transactions needs a leader.
 func (r *Restore) openBackupLogs() *partition.Manager {
 	d := partition.Dependencies{
-		L0:        readOnlyL0{l0.NewObjects(r.Backup.Store.Store, r.Backup.Store.Folder)},
-		OwnerDead: func(string) bool { return true },
+		L0:      readOnlyL0{l0.NewObjects(r.Backup.Store.Store, r.Backup.Store.Folder)},
+		Cluster: partition.Standalone{OthersDead: true},
 		Dictionaries: dictionary.New(dictionary.NewSettings(r.Config), dictionary.Dependencies{
 			Store: dictionary.RedisStore{Local: r.Backup.Messages}, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 		}),
@@ -50,11 +50,9 @@ func (r *Restore) openBackupLogs() *partition.Manager {
 }
 
 func (r *Restore) openTargetLogs() *partition.Manager {
-	d := partition.Dependencies{
-		Mirrored:  func(partition.Ref) bool { return true }, // Every append says where the log must end.
-		Compacted: func(partition.Ref) bool { return r.topic.Config.CompactsInTable() },
-	}
-	return r.openLogs(r.Target, d)
+	// As in a mirror, every append says where the log must end.
+	topics := partition.UniformTopics{IsMirror: true, IsCompacted: r.topic.Config.CompactsInTable()}
+	return r.openLogs(r.Target, partition.Dependencies{Topics: topics})
 }
 
 func (r *Restore) openLogs(c Cluster, d partition.Dependencies) *partition.Manager {
@@ -64,7 +62,6 @@ func (r *Restore) openLogs(c Cluster, d partition.Dependencies) *partition.Manag
 	settings.ProduceTimeout = redisTimeout
 
 	d.LocalStore = c.Messages
-	d.Observer = unobserved{}
 	d.Log = slog.New(slog.DiscardHandler)
 	return partition.NewManager(settings, d)
 }
@@ -98,13 +95,3 @@ func (r *Restore) confirmLogs(ctx context.Context) error {
 type readOnlyL0 struct{ *l0.Objects }
 
 func (readOnlyL0) Upload(l0.Upload) { panic("upload to a backup") }
-
-// unobserved implements partition.Observer for a command, which has no metrics.
-type unobserved struct{}
-
-func (unobserved) AppendDone(int, int, time.Duration, error)  {}
-func (unobserved) ReadDone(string, int, time.Duration, error) {}
-func (unobserved) Fenced(string)                              {}
-func (unobserved) Truncated(partition.Ref, int64)             {}
-func (unobserved) ValuesCompressed(partition.Ref, int, int)   {}
-func (unobserved) ValueCorrupt(partition.Ref)                 {}

@@ -34,11 +34,8 @@ const (
 
 var discard = slog.New(slog.DiscardHandler)
 
-type noObserver struct{ partition.Observer }
+type noObserver struct{}
 
-func (noObserver) AppendDone(int, int, time.Duration, error)   {}
-func (noObserver) ReadDone(string, int, time.Duration, error)  {}
-func (noObserver) Fenced(string)                               {}
 func (noObserver) L0Uploaded(int, int64, time.Duration, error) {}
 func (noObserver) L0BlockRead(string)                          {}
 func (noObserver) L0Usage(int64, int64)                        {}
@@ -109,8 +106,7 @@ func (r *rig) broker(localStore *redisstream.Store, store objstore.Store) *parti
 	s.Owner, s.TailCacheBytes = "1/"+uuid.Must(uuid.NewV7()).String(), 1
 	s.RemoteMaxWait, s.RemoteSearch = time.Minute, time.Minute
 	m := partition.NewManager(s, partition.Dependencies{
-		LocalStore: localStore, L0: shared, Observer: noObserver{}, Log: discard,
-		OwnerDead: func(string) bool { return true },
+		LocalStore: localStore, L0: shared, Log: discard, Cluster: partition.Standalone{OthersDead: true},
 	})
 	r.Cleanup(func() { _ = m.Close(r.Context()) }) // the context has ended, so nothing is awaited
 	return m

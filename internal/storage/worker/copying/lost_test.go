@@ -94,7 +94,7 @@ func TestBrokerWithoutRemoteTierDoesNotRestartATieredLog(t *testing.T) {
 	localStore := workertest.OpenLocalStore(t, w.Redis.URI())
 	t.Cleanup(localStore.Close)
 	w.broker = partition.NewManager(s, partition.Dependencies{
-		LocalStore: localStore, Observer: nopObserver{}, Log: slog.New(slog.DiscardHandler), Tiered: w.Tables.MayHave,
+		LocalStore: localStore, Log: slog.New(slog.DiscardHandler), Topics: tieredTopics{mayHave: w.Tables.MayHave},
 	})
 	if _, err := w.append("z"); err == nil || !strings.Contains(err.Error(), partition.ErrRemote.Error()) {
 		t.Errorf("an append returned %v", err)

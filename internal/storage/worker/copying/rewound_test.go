@@ -34,15 +34,13 @@ import (
 
 // These tests run one partition through both tiers while Redis is restored to an earlier state.
 
-// nopObserver is a partition observer that ignores everything.
-type nopObserver struct{}
+// tieredTopics asks a function which partitions are tiered.
+type tieredTopics struct {
+	partition.UniformTopics
+	mayHave func(partition.Ref) bool
+}
 
-func (nopObserver) AppendDone(int, int, time.Duration, error)  {}
-func (nopObserver) ReadDone(string, int, time.Duration, error) {}
-func (nopObserver) Fenced(string)                              {}
-func (nopObserver) Truncated(partition.Ref, int64)             {}
-func (nopObserver) ValuesCompressed(partition.Ref, int, int)   {}
-func (nopObserver) ValueCorrupt(partition.Ref)                 {}
+func (t tieredTopics) Tiered(ref partition.Ref) bool { return t.mayHave(ref) }
 
 // flakyStore is an object store that can be made unavailable.
 type flakyStore struct {
@@ -102,9 +100,8 @@ func (w *rewound) open() {
 	localStore := workertest.OpenLocalStore(w, w.Redis.URI())
 	w.broker = partition.NewManager(s, partition.Dependencies{
 		LocalStore: localStore, Remote: remote.NewReader(tier, remote.NewReaderSettings(config.Defaults()), nil),
-		Observer: nopObserver{},
-		Log:      slog.New(slog.NewTextHandler(&w.logBuffer, nil)),
-		Tiered:   func(ref partition.Ref) bool { return w.Tables.MayHave(ref) },
+		Log:    slog.New(slog.NewTextHandler(&w.logBuffer, nil)),
+		Topics: tieredTopics{mayHave: func(ref partition.Ref) bool { return w.Tables.MayHave(ref) }},
 	})
 	broker := w.broker
 	w.Cleanup(func() {

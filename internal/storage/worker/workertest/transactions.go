@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 	"log/slog"
 	"strings"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/record"
@@ -24,17 +23,11 @@ type Leader struct {
 	ended     map[int64]int64
 }
 
-// unobserved ignores what appends report.
-type unobserved struct{ partition.Observer }
-
-func (unobserved) AppendDone(int, int, time.Duration, error) {}
-func (unobserved) Fenced(string)                             {}
-
 // Lead takes the partition over until the test ends.
 func (p *Part) Lead(layout record.Layout) *Leader {
 	s := partition.NewSettings(config.Defaults())
 	s.Owner, s.ProduceTimeout = "1/x", 0
-	logs := partition.NewManager(s, partition.Dependencies{LocalStore: p.LocalStore, Observer: unobserved{},
+	logs := partition.NewManager(s, partition.Dependencies{LocalStore: p.LocalStore,
 		Log: slog.New(slog.DiscardHandler)})
 	p.Cleanup(func() { _ = logs.Close(context.Background()) })
 	return &Leader{p, logs, partition.Ref{Topic: p.Topic.Name, ID: p.Topic.ID, Partition: p.Number}, layout,

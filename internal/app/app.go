@@ -284,7 +284,8 @@ func (b *Broker) runWorkerOnly(ctx context.Context) error {
 
 // connectWithRetry opens the parts, until that succeeds or fails permanently.
 func (b *Broker) connectWithRetry(ctx context.Context) (*parts, error) {
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+	backoff := wait.Backoff{First: 100 * time.Millisecond, Max: 2 * time.Second}
+	for {
 		p := newParts(b.process, b.objectStore)
 		err := p.open(ctx, b.ports.endpoints(), b.lossCheck)
 		if err == nil {
@@ -304,7 +305,7 @@ func (b *Broker) connectWithRetry(ctx context.Context) (*parts, error) {
 		} else {
 			b.reportWaiting(err)
 		}
-		if !wait.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return nil, ctx.Err()
 		}
 	}

@@ -33,33 +33,28 @@ func Retriable(err error) bool {
 	return !errors.Is(err, context.Canceled)
 }
 
-// Backoff says how Retry repeats an operation.
-type Backoff struct {
-	Pause    time.Duration // after the first failure
-	MaxPause time.Duration // up to which the pause doubles; 0 keeps it constant
+// Retries says how Retry repeats an operation.
+type Retries struct {
+	Backoff  wait.Backoff
 	Attempts int           // 0: no limit
 	Timeout  time.Duration // after which a failure is returned; 0: no limit
 }
 
-// Retry calls f until it succeeds, fails with an error that is not Retriable, or has used up the backoff. It returns
+// Retry calls f until it succeeds, fails with an error that is not Retriable, or has used up the retries. It returns
 // f's last result, or ctx's error if ctx ends first.
-func Retry(ctx context.Context, b Backoff, f func() error) error {
+func Retry(ctx context.Context, r Retries, f func() error) error {
 	began := time.Now()
-	pause := b.Pause
 	for attempt := 1; ; attempt++ {
 		err := f()
 		if err == nil || !Retriable(err) || errors.Is(err, ctx.Err()) {
 			return err
 		}
-		timedOut := b.Timeout > 0 && time.Since(began) > b.Timeout
-		if timedOut || attempt == b.Attempts {
+		timedOut := r.Timeout > 0 && time.Since(began) > r.Timeout
+		if timedOut || attempt == r.Attempts {
 			return err
 		}
-		if !wait.Sleep(ctx, pause) {
+		if !r.Backoff.Sleep(ctx) {
 			return ctx.Err()
-		}
-		if pause < b.MaxPause {
-			pause = min(2*pause, b.MaxPause)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 // dialTimeout returns the error of a connection that was not made in time.
@@ -39,7 +41,7 @@ func TestRetryRepeatsOnlyWhatMayPass(t *testing.T) {
 		context.Canceled:                                          1,
 	} {
 		attempts := 0
-		err := Retry(t.Context(), Backoff{Attempts: limit}, func() error {
+		err := Retry(t.Context(), Retries{Attempts: limit}, func() error {
 			attempts++
 			return failure
 		})
@@ -51,7 +53,7 @@ func TestRetryRepeatsOnlyWhatMayPass(t *testing.T) {
 
 func TestRetryEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	err := Retry(ctx, Backoff{Pause: time.Hour}, func() error {
+	err := Retry(ctx, Retries{Backoff: wait.Backoff{First: time.Hour}}, func() error {
 		cancel()
 		return io.EOF
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 	metadataAge    = 30 * time.Second
 )
 
-var backoff = kafkaadmin.Backoff{Pause: 250 * time.Millisecond, Timeout: time.Minute}
+var retries = kafkaadmin.Retries{Backoff: wait.Backoff{First: 250 * time.Millisecond}, Timeout: time.Minute}
 
 // cursor is the state of a read in one partition.
 type cursor struct {
@@ -140,7 +141,7 @@ func (r *reader) enqueue(c *cursor, records []*kgo.Record) {
 // retry runs step with current metadata. If ctx ends between attempts, it returns the last failure, which says more.
 func (r *reader) retry(ctx context.Context, step func(context.Context) error) error {
 	var failure error
-	err := kafkaadmin.Retry(ctx, backoff, func() error {
+	err := kafkaadmin.Retry(ctx, retries, func() error {
 		err := r.locate(ctx)
 		if err == nil {
 			err = step(ctx)

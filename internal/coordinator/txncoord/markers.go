@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 const (
@@ -51,7 +52,8 @@ func (c *Coordinator) deliver(e *entry, m txn.Marker, to txn.Participants) bool 
 		return c.markEverywhere(timeout, m, to)
 	}
 
-	for pause := minRetryPause; ; pause = min(2*pause, maxRetryPause) {
+	backoff := wait.Backoff{First: minRetryPause, Max: maxRetryPause}
+	for {
 		began := c.deps.Now()
 		failed := mark(timeout, m, to)
 		mark = markAgain
@@ -70,7 +72,7 @@ func (c *Coordinator) deliver(e *entry, m txn.Marker, to txn.Participants) bool 
 				"transactional_id", e.id, "missing_markers", to.Len(), "error", failed.Reason)
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(backoff.Next()):
 		case <-e.dropped:
 			return false
 		case <-c.work.Done():

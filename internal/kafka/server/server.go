@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 // Options configures a Server. Handler, Log and Now are required.
@@ -97,10 +99,12 @@ func (s *Server) Serve(l *Listener) error {
 		return errors.Join(ErrServerClosed, l.Close())
 	}
 	defer s.removeListener(l)
-	for delay := time.Duration(0); ; {
+
+	backoff := wait.Backoff{First: 5 * time.Millisecond, Max: time.Second}
+	for {
 		nc, err := l.Accept()
 		if err == nil {
-			delay = 0
+			backoff.Reset()
 			s.admit(l, nc)
 			continue
 		}
@@ -115,9 +119,8 @@ func (s *Server) Serve(l *Listener) error {
 		if s.limitLog.AllowN(s.now(), 1) {
 			s.log.Warn("accept failed temporarily; retrying", "listener", l.Addr().String(), "error", err)
 		}
-		delay = min(max(2*delay, 5*time.Millisecond), time.Second)
 		select {
-		case <-time.After(delay):
+		case <-time.After(backoff.Next()):
 		case <-s.closing:
 		}
 	}

@@ -87,17 +87,16 @@ func (c *Cluster) Do(ctx context.Context, operation func(*Session) error) error 
 
 // Hold is Do, but leaves the session to the caller, who must release it.
 func (c *Cluster) Hold(ctx context.Context, operation func(*Session) error) (*Session, error) {
-	pause := firstPause
+	backoff := wait.Backoff{First: firstPause, Max: longestPause}
 	for attempt := 1; ; attempt++ {
 		s, err := c.try(ctx, operation)
 		if err == nil || attempt == c.attempts || ctx.Err() != nil || !mayPass(err) {
 			return s, err
 		}
 
-		if !wait.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return nil, fmt.Errorf("%w, after %v", ctx.Err(), err)
 		}
-		pause = min(2*pause, longestPause)
 	}
 }
 

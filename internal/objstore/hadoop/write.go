@@ -213,9 +213,10 @@ func (s *Session) poll(call func() error, mustWait func(error) bool) error {
 	ctx, cancel := context.WithTimeout(s.sockets.life, s.cluster.timeout)
 	defer cancel()
 
-	for pause := time.Millisecond; ; pause = min(2*pause, firstPause) {
+	backoff := wait.Backoff{First: time.Millisecond, Max: firstPause}
+	for {
 		err := call()
-		if !mustWait(err) || !wait.Sleep(ctx, pause) {
+		if !mustWait(err) || !backoff.Sleep(ctx) {
 			return err
 		}
 	}

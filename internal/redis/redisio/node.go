@@ -158,8 +158,9 @@ func (n *node) dialSlot(i int) {
 // breaker, and callers do not dial while it is open.
 func (n *node) connect(i int) {
 	defer n.running.Done()
-	const minPause = 20 * time.Millisecond
-	for pause := minPause; ; pause = min(2*pause, time.Second, max(n.opts.OpenDuration, minPause)) {
+
+	backoff := wait.Backoff{First: 20 * time.Millisecond, Max: min(time.Second, n.opts.OpenDuration)}
+	for {
 		c, err := n.dial(n.ctx, n.connLost)
 		if err == nil {
 			n.connected(i, c)
@@ -168,7 +169,7 @@ func (n *node) connect(i int) {
 		if !n.dialFailed(i, err) {
 			return
 		}
-		wait.Sleep(n.ctx, pause)
+		backoff.Sleep(n.ctx)
 	}
 }
 

@@ -15,11 +15,8 @@ import (
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
-// Pauses before a redirected request is sent again. They double, and add up to 310 ms.
-const (
-	firstRedirectPause = 10 * time.Millisecond
-	lastRedirectPause  = 160 * time.Millisecond
-)
+// maxRedirects is how often a redirected request is sent again. The pauses before that add up to 310 ms.
+const maxRedirects = 5
 
 // Redirected reports whether the request was refused because its slot has moved or is migrating.
 func (e *RefusedError) Redirected() bool { return redisconn.Redirected(resp.Error(e.Code)) }
@@ -32,17 +29,15 @@ func NotServed(reply resp.Error) bool {
 // followRedirects repeats a request while Redis redirects it. It never follows ASK: during a migration a partition's
 // keys are split between two nodes, and neither has a consistent view.
 func (c *Client) followRedirects(ctx context.Context, request func() error) error {
-	for pause := firstRedirectPause; ; pause *= 2 {
+	backoff := wait.Backoff{First: 10 * time.Millisecond, Max: 160 * time.Millisecond}
+	for redirects := 0; ; redirects++ {
 		err := request()
 		if err == nil || !c.opts.Cluster {
 			return err
 		}
 		reply, _ := errors.AsType[resp.Error](err)
 		c.topology.Observe(reply)
-		if !redisconn.Redirected(reply) || pause > lastRedirectPause {
-			return err
-		}
-		if !wait.Sleep(ctx, pause) {
+		if !redisconn.Redirected(reply) || redirects == maxRedirects || !backoff.Sleep(ctx) {
 			return err
 		}
 	}

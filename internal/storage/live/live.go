@@ -212,7 +212,8 @@ func (l *Tables) Load(ctx context.Context, entry metadata.Table) (*overlay.View,
 func (l *Tables) load(ctx context.Context, entry metadata.Table) (*refresh, error) {
 	var owed *due
 	var cause error
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	backoff := wait.Backoff{First: firstPause, Max: longestPause}
+	for {
 		// Loads share a refresh, but only one that has not begun to read. A running one may have read the logs before
 		// the caller's last record was written.
 		r := l.nextRefresh(entry, owed)
@@ -235,7 +236,7 @@ func (l *Tables) load(ctx context.Context, entry metadata.Table) (*refresh, erro
 		}
 
 		cause = r.err
-		if !wait.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return nil, cause
 		}
 	}

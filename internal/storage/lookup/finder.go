@@ -176,7 +176,8 @@ func (f *Finder) Find(ctx context.Context, topic string, keys [][]byte) ([]*Reco
 func (f *Finder) find(ctx context.Context, topic string, keys [][]byte) ([]*Record, error) {
 	var first *view
 	var cause error
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	backoff := wait.Backoff{First: firstPause, Max: longestPause}
+	for {
 		var records []*Record
 		current, err := f.awaitView(ctx, topic)
 		if err == nil {
@@ -196,7 +197,7 @@ func (f *Finder) find(ctx context.Context, topic string, keys [][]byte) ([]*Reco
 		}
 
 		cause = err
-		if !wait.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return nil, cause
 		}
 	}

@@ -1,4 +1,4 @@
-// Package wait lets a goroutine sleep until a time has passed, and lets another wake it from a wait on a channel.
+// Package wait lets a goroutine sleep for a time or between retries, and lets another wake it from a wait on a channel.
 package wait
 
 import (

@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 const (
@@ -54,11 +55,11 @@ func (d *delivery) send(ctx context.Context) error {
 	default:
 	}
 
-	backoff := kafkaadmin.Backoff{Pause: 20 * time.Millisecond, MaxPause: 500 * time.Millisecond, Timeout: retryTimeout}
+	retries := kafkaadmin.Retries{Backoff: wait.Backoff{First: 20 * time.Millisecond, Max: 500 * time.Millisecond}, Timeout: retryTimeout}
 	for waiting := d.batches.heads; len(waiting) > 0; {
 		var round []*pending
 		round, waiting = nextRound(waiting)
-		if err := kafkaadmin.Retry(ctx, backoff, func() error { return d.attempt(ctx, round) }); err != nil {
+		if err := kafkaadmin.Retry(ctx, retries, func() error { return d.attempt(ctx, round) }); err != nil {
 			return err // The producer is dropped: a batch in doubt may or may not have used its sequence numbers.
 		}
 	}

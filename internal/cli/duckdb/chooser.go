@@ -14,6 +14,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 )
 
 // chooser sends DuckDB's requests to the ordinary catalog, where it can also write. Once a table turns out to be in a
@@ -88,11 +89,10 @@ func (c *chooser) loadFromBucket(r *http.Request, ordinary *http.Response) (*htt
 // explainRefusal closes a response of the served catalog. An older broker's 404 needs no warning.
 func (c *chooser) explainRefusal(served *http.Response) {
 	body, _ := peekBody(served)
-	var refusal errorBody
-	_ = json.Unmarshal(body, &refusal) // A proxy's response has no cause.
+	message := catalogrelay.ErrorMessage(body)
 
-	if served.StatusCode != http.StatusNotFound && refusal.Error.Message != "" {
-		c.warned.Do(func() { c.warn("DuckDB reads the bucket itself, and may need keys: " + refusal.Error.Message) })
+	if served.StatusCode != http.StatusNotFound && message != "" {
+		c.warned.Do(func() { c.warn("DuckDB reads the bucket itself, and may need keys: " + message) })
 	}
 }
 
@@ -114,7 +114,8 @@ func (c *chooser) loadFromDirectory(r *http.Request, ordinary *http.Response) (*
 
 // hasTable reports whether a request has loaded a table.
 func hasTable(r *http.Request, response *http.Response) bool {
-	return response.StatusCode == http.StatusOK && r.Method == http.MethodGet && path.Base(path.Dir(r.URL.Path)) == "tables"
+	_, isTable := catalogrelay.TableOf(r.URL.Path)
+	return response.StatusCode == http.StatusOK && r.Method == http.MethodGet && isTable
 }
 
 // ask sends a request to the catalog at another path. It repeats a refused read after Catalog.PingKafka.

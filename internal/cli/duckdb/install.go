@@ -58,17 +58,21 @@ type inspection struct {
 	missing  []string // extensions
 }
 
-// inspect lets DuckDB read ~/.duckdbrc, which may say where its extensions are.
-func inspect(program string, vars []string) (_ inspection, answered bool) {
+// ask runs a short query in a DuckDB of its own, and returns what that prints. A failure leaves no answer in the output.
+func ask(program string, vars []string, query string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), inspectTimeout)
 	defer cancel()
 
-	cmd := exec.CommandContext(ctx, program, "-list", "-c", inspectQuery)
+	cmd := exec.CommandContext(ctx, program, "-list", "-c", query)
 	cmd.Env = vars
 	cmd.WaitDelay = exitPatience
-	out, _ := cmd.Output() // A failure leaves no answer in the output.
+	out, _ := cmd.Output()
+	return string(out)
+}
 
-	found := inspected.FindStringSubmatch(string(out))
+// inspect lets DuckDB read ~/.duckdbrc, which may say where its extensions are.
+func inspect(program string, vars []string) (_ inspection, answered bool) {
+	found := inspected.FindStringSubmatch(ask(program, vars, inspectQuery))
 	if found == nil {
 		return inspection{}, false
 	}

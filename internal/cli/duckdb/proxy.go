@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
@@ -20,7 +21,7 @@ const (
 func (s *Session) proxySettings() (vars []string, statements string) {
 	direct := cmp.Or(s.variable("no_proxy"), s.variable("NO_PROXY"))
 	if direct != "*" {
-		direct = strings.TrimPrefix(direct+",localhost,"+loopback, ",")
+		direct = strings.TrimPrefix(direct+",localhost,"+catalogrelay.Host, ",")
 	}
 	vars = []string{"no_proxy=" + direct, "NO_PROXY=" + direct}
 

@@ -1,36 +1,29 @@
 package duckdb
 
 import (
-	"crypto/rand"
-	"crypto/subtle"
 	"encoding/json"
-	"fmt"
 	"io"
 	"log"
-	"net"
 	"net/http"
 	"net/http/httputil"
 	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/hints"
 )
-
-const loopback = "127.0.0.1"
 
 // relay serves a catalog on loopback to those who have its token, and the files that the broker serves. See
 // docs/adr/sql-command.md.
 type relay struct {
-	url, token string
-	server     *http.Server
-	warn       func(string)
-	explain    func(table string) string
-	tables     *hints.Tables
-	used       atomic.Bool // DuckDB has sent a request to the catalog
+	*catalogrelay.Port
+	warn    func(string)
+	explain func(table string) string
+	tables  *hints.Tables
+	used    atomic.Bool // DuckDB has sent a request to the catalog
 
 	mu        sync.Mutex      // serializes the calls of warn
 	warned    string          // the cause in the last response, if it had one
@@ -42,22 +35,18 @@ type relay struct {
 func startRelay(
 	c *Catalog, warn func(string), explain func(table string) string, tables *hints.Tables, keys *writeKeys,
 ) (*relay, error) {
-	listener, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
+	port, err := catalogrelay.Listen()
 	if err != nil {
-		return nil, fmt.Errorf("listen for DuckDB: %w", err)
+		return nil, err
 	}
-	r := &relay{
-		url: "http://" + listener.Addr().String(), token: rand.Text(),
-		warn: warn, explain: explain, tables: tables, explained: map[string]bool{},
-	}
+	r := &relay{Port: port, warn: warn, explain: explain, tables: tables, explained: map[string]bool{}}
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
 	mux := http.NewServeMux()
 	mux.Handle("/", r.requireToken(r.refuseMisleading(r.catalogProxy(c, keys, quiet))))
 	mux.Handle(endpoint.Files, requireSignature(r.fileProxy(c, quiet)))
 
-	r.server = &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute, ErrorLog: quiet}
-	go func() { _ = r.server.Serve(listener) }() // until close
+	port.Serve(&http.Server{Handler: mux, ErrorLog: quiet})
 	return r, nil
 }
 
@@ -110,8 +99,6 @@ func (r *relay) fileProxy(c *Catalog, errorLog *log.Logger) http.Handler {
 	}
 }
 
-func (r *relay) close() { _ = r.server.Close() }
-
 func (r *relay) reportLoadedTable(response *http.Response) error {
 	if !hasTable(response.Request, response) {
 		return nil
@@ -131,8 +118,8 @@ func (r *relay) reportLoadedTable(response *http.Response) error {
 
 // reportMissingTable explains each missing table once.
 func (r *relay) reportMissingTable(response *http.Response) {
-	folder, table := path.Split(response.Request.URL.Path)
-	if response.StatusCode != http.StatusNotFound || path.Base(folder) != "tables" {
+	table, isTable := catalogrelay.TableOf(response.Request.URL.Path)
+	if response.StatusCode != http.StatusNotFound || !isTable {
 		return
 	}
 
@@ -158,10 +145,7 @@ func (r *relay) reportCause(response *http.Response) error {
 		if err != nil {
 			return err
 		}
-
-		var refusal errorBody
-		_ = json.Unmarshal(body, &refusal) // a proxy's response has no cause
-		cause = strings.ReplaceAll(refusal.Error.Message, "\n", ": ")
+		cause = strings.ReplaceAll(catalogrelay.ErrorMessage(body), "\n", ": ")
 	}
 
 	r.report(cause)
@@ -193,9 +177,8 @@ func requireSignature(next http.Handler) http.Handler {
 }
 
 func (r *relay) requireToken(next http.Handler) http.Handler {
-	want := []byte("Bearer " + r.token)
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-		if subtle.ConstantTimeCompare([]byte(request.Header.Get("Authorization")), want) != 1 {
+		if !r.HasToken(request) {
 			writeError(w, http.StatusUnauthorized, "NotAuthorizedException", "this port serves one run of korvet sql")
 			return
 		}

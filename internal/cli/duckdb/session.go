@@ -64,10 +64,10 @@ func (s *Session) Run() (status int, _ error) {
 	if err != nil {
 		return 0, err
 	}
-	defer relay.close()
+	defer relay.Close()
 
 	proxyVars, proxyLogin := s.proxySettings()
-	setup, err := s.setup(relay.url)
+	setup, err := s.setup(relay.URL())
 	if err != nil {
 		return 0, err
 	}
@@ -84,7 +84,7 @@ func (s *Session) Run() (status int, _ error) {
 		cmd.Args = append(cmd.Args, quietStart()...)
 	}
 	cmd.Args = append(cmd.Args, s.arguments(proxyLogin+setup)...)
-	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.token}) // A variable's last value counts.
+	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.Token}) // A variable's last value counts.
 	cmd.WaitDelay = exitPatience
 	return s.runCommand(cmd, relay, sent, keys)
 }

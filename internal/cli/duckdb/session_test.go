@@ -65,9 +65,9 @@ func TestRelayLogsInOnlyForItsToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer r.close()
+	defer r.Close()
 	get := func(token string) (int, string) {
-		request := httptest.NewRequest(http.MethodGet, r.url+"/v1/namespaces", nil)
+		request := httptest.NewRequest(http.MethodGet, r.URL()+"/v1/namespaces", nil)
 		request.RequestURI = ""
 		request.Header.Set("Authorization", "Bearer "+token)
 		response, err := http.DefaultClient.Do(request)
@@ -78,14 +78,14 @@ func TestRelayLogsInOnlyForItsToken(t *testing.T) {
 		body, _ := io.ReadAll(response.Body)
 		return response.StatusCode, string(body)
 	}
-	if status, body := get(r.token); status != http.StatusOK || body != "the list" {
+	if status, body := get(r.Token); status != http.StatusOK || body != "the list" {
 		t.Errorf("with the token: %d %s", status, body)
 	}
 	if status, _ := get(""); status != http.StatusUnauthorized {
 		t.Errorf("without the token: %d", status)
 	}
 	catalog.Authorize = func(*http.Request) error { return errors.New("the token file is gone") }
-	if status, body := get(r.token); status != http.StatusBadGateway || !strings.Contains(body, "the token file is gone") {
+	if status, body := get(r.Token); status != http.StatusBadGateway || !strings.Contains(body, "the token file is gone") {
 		t.Errorf("after a failed login: %d %s", status, body)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
@@ -55,12 +56,12 @@ func (s *Session) setup(endpoint string) (string, error) {
 		extensions = "SET extension_directory = " + sqltext.Literal(s.Extensions) + "; "
 	}
 
+	attach := catalogrelay.Attach(endpoint, s.copiedNamespace(), s.Namespace, "TOKEN getenv("+sqltext.Literal(tokenVariable)+")")
+
 	// DuckDB prints its warnings among the results, so they are only for a terminal. They are always off during ATTACH,
 	// because DuckDB 2.0 warns that ENDPOINT is now called URI, which 1.5 does not know.
-	return extensions + fmt.Sprintf("SET enable_logging = false; INSTALL iceberg; LOAD iceberg; "+
-		"%sATTACH '' AS %s (TYPE iceberg, ENDPOINT %s, TOKEN getenv(%s)); USE %[2]s.%[5]s; SET enable_logging = %t;",
-		wholeResults+textMacros+store, sqltext.CatalogAlias(s.copiedNamespace()), sqltext.Literal(endpoint), sqltext.Literal(tokenVariable),
-		sqltext.Identifier(s.Namespace), s.printsToTerminal()), nil
+	return extensions + "SET enable_logging = false; INSTALL iceberg; LOAD iceberg; " + wholeResults + textMacros + store +
+		attach + fmt.Sprintf("SET enable_logging = %t;", s.printsToTerminal()), nil
 }
 
 // printsToTerminal reports whether DuckDB's output reaches a person as it is.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os/exec"
 	"regexp"
 	"time"
 
@@ -23,15 +22,7 @@ var printedZone = regexp.MustCompile(`(?m)^korvet: (\S+) (true|false)$`)
 // zoneNote names the time zone in which DuckDB starts. It asks DuckDB, because ~/.duckdbrc can set the zone too. It
 // returns "" for UTC, in which times are stored and the query API runs.
 func (s *Session) zoneNote() string {
-	ctx, cancel := context.WithTimeout(context.Background(), inspectTimeout)
-	defer cancel()
-
-	cmd := exec.CommandContext(ctx, s.Program, "-list", "-c", zoneQuery)
-	cmd.Env = s.Vars
-	cmd.WaitDelay = exitPatience
-	out, _ := cmd.Output() // A failure leaves no answer in the output.
-
-	found := printedZone.FindStringSubmatch(string(out))
+	found := printedZone.FindStringSubmatch(ask(s.Program, s.Vars, zoneQuery))
 	if found == nil || found[2] == "true" {
 		return ""
 	}

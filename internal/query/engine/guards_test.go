@@ -69,11 +69,11 @@ func TestEachGuardAloneKeepsAQueryInside(t *testing.T) {
 	check(t, err)
 	relay, err := startRelay(http.HandlerFunc(emptyCatalog), http.NotFoundHandler())
 	check(t, err)
-	defer relay.close()
+	defer relay.Close()
 
 	startWith := func(t *testing.T, guard string) (s *shell) {
 		if guard == "kernel" {
-			s, err = startConfined(duckdb, relay.address.Port(), "")
+			s, err = startConfined(duckdb, relay.Address.Port(), "")
 		} else {
 			cmd := exec.Command(duckdb.Program, shellArguments()...)
 			cmd.Env = []string{}
@@ -84,7 +84,7 @@ func TestEachGuardAloneKeepsAQueryInside(t *testing.T) {
 
 		check(t, s.do("load", loadStatements(duckdb, "")+"SET http_retries = 0;"))
 		if guard == "lock" {
-			check(t, s.do("lock", lockStatements(relay.address.String())))
+			check(t, s.do("lock", lockStatements(relay.Address.String())))
 		}
 		return s
 	}
@@ -152,7 +152,7 @@ func TestTheEngineUsesAllGuards(t *testing.T) {
 func TestTheRelayPassesOnlyTheReadsOfARunningQuery(t *testing.T) {
 	r, err := startRelay(http.HandlerFunc(emptyCatalog), http.NotFoundHandler())
 	check(t, err)
-	defer r.close()
+	defer r.Close()
 	running := &visit{ctx: t.Context()}
 
 	for name, change := range map[string]func(*http.Request){
@@ -164,8 +164,8 @@ func TestTheRelayPassesOnlyTheReadsOfARunningQuery(t *testing.T) {
 		"another path":   func(q *http.Request) { q.URL.Path = endpoint.Catalog + "/v1/config" },
 	} {
 		r.current.Store(running)
-		request := httptest.NewRequest(http.MethodGet, "http://"+r.address.String()+endpoint.ServedCatalog+"/v1/config", nil)
-		request.Header.Set("Authorization", "Bearer "+r.token)
+		request := httptest.NewRequest(http.MethodGet, "http://"+r.Address.String()+endpoint.ServedCatalog+"/v1/config", nil)
+		request.Header.Set("Authorization", "Bearer "+r.Token)
 		change(request)
 
 		response := httptest.NewRecorder()

@@ -3,31 +3,22 @@ package engine
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
-	"crypto/subtle"
-	"encoding/json"
-	"fmt"
-	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
-	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/hints"
 )
 
 // relay is the only server that a session can reach. While a query runs, it passes reads to the broker's catalog and
 // files, as that query's caller.
 type relay struct {
-	address        netip.AddrPort
-	token          string // keeps the machine's other users from the catalog; requests for files are signed
+	*catalogrelay.Port
 	catalog, files http.Handler
-	server         *http.Server
 	current        atomic.Pointer[visit] // nil between queries
 }
 
@@ -44,29 +35,23 @@ type visit struct {
 }
 
 func startRelay(catalog, files http.Handler) (*relay, error) {
-	listener, err := net.Listen("tcp4", "127.0.0.1:0")
+	port, err := catalogrelay.Listen()
 	if err != nil {
-		return nil, fmt.Errorf("listen for DuckDB: %w", err)
+		return nil, err
 	}
 
-	r := &relay{
-		address: netip.MustParseAddrPort(listener.Addr().String()), token: rand.Text(),
-		catalog: http.StripPrefix(endpoint.ServedCatalog, catalog), files: files,
-	}
-	r.server = &http.Server{Handler: r, ReadHeaderTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
-	go func() { _ = r.server.Serve(listener) }() // until close
+	r := &relay{Port: port, catalog: http.StripPrefix(endpoint.ServedCatalog, catalog), files: files}
+	port.Serve(&http.Server{Handler: r, MaxHeaderBytes: 16 << 10})
 	return r, nil
 }
-
-func (r *relay) close() { _ = r.server.Close() }
 
 // ServeHTTP implements http.Handler.
 func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	v := r.current.Load()
 	isRead := request.Method == http.MethodGet || request.Method == http.MethodHead
 	forFile := strings.HasPrefix(request.URL.Path, endpoint.Files)
-	hasToken := subtle.ConstantTimeCompare([]byte(request.Header.Get("Authorization")), []byte("Bearer "+r.token)) == 1
-	if v == nil || !isRead || request.Host != r.address.String() || !(forFile || hasToken) {
+	admitted := forFile || r.HasToken(request) // Requests for files are signed, and their handler checks that.
+	if v == nil || !isRead || request.Host != r.Address.String() || !admitted {
 		http.Error(w, "this port serves only the tables of one query", http.StatusForbidden)
 		return
 	}
@@ -118,7 +103,6 @@ func (h *heldResponse) Header() http.Header    { return h.header }
 func (h *heldResponse) WriteHeader(status int) { h.status = status }
 
 func (v *visit) noteCatalog(urlPath string, response *heldResponse) {
-	var refusal struct{ Error struct{ Message string } }
 	kind := Unavailable
 	switch response.status {
 	case http.StatusForbidden:
@@ -126,13 +110,15 @@ func (v *visit) noteCatalog(urlPath string, response *heldResponse) {
 	case http.StatusBadRequest:
 		kind = Invalid
 	}
-	// DuckDB asks for many names that are no tables, and explains a missing one itself.
-	if response.status >= http.StatusBadRequest && response.status != http.StatusNotFound {
-		_ = json.Unmarshal(response.Bytes(), &refusal) // The catalog's errors always have this form.
-	}
-	v.noteOutcome(urlPath, kind, refusal.Error.Message)
 
-	if folder, table := path.Split(urlPath); response.status == http.StatusOK && path.Base(folder) == "tables" {
+	// DuckDB asks for many names that are no tables, and explains a missing one itself.
+	var cause string
+	if response.status >= http.StatusBadRequest && response.status != http.StatusNotFound {
+		cause = catalogrelay.ErrorMessage(response.Bytes())
+	}
+	v.noteOutcome(urlPath, kind, cause)
+
+	if table, isTable := catalogrelay.TableOf(urlPath); isTable && response.status == http.StatusOK {
 		v.warn(v.tables.Warnings(table, response.Bytes())...)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/query/install"
 	"github.com/korvet-io/korvet/internal/query/spill"
@@ -54,15 +55,15 @@ func startSession(settings *Settings, owner owner) (*session, error) {
 		spillPath = s.folder.Path
 	}
 
-	s.shell, err = startConfined(duckdb, s.relay.address.Port(), spillPath)
+	s.shell, err = startConfined(duckdb, s.relay.Address.Port(), spillPath)
 	if err != nil {
-		s.relay.close()
+		s.relay.Close()
 		_ = s.removeFolder() // It is empty.
 		return nil, fmt.Errorf("start DuckDB: %w", err)
 	}
 
-	context.AfterFunc(s.life, s.relay.close)
-	s.setup = loadStatements(duckdb, spillPath) + owner.dialectSetup + lockStatements(s.relay.address.String())
+	context.AfterFunc(s.life, s.relay.Close)
+	s.setup = loadStatements(duckdb, spillPath) + owner.dialectSetup + lockStatements(s.relay.Address.String())
 	return s, nil
 }
 
@@ -146,9 +147,8 @@ func (s *session) shrink(g grant) bool {
 
 // attach begins a query. Its transaction loads each table once, however often the query is bound.
 func (s *session) attach(namespace, schema string) error {
-	return s.do("attach catalog", fmt.Sprintf(
-		"ATTACH '' AS %s (TYPE iceberg, ENDPOINT 'http://%s%s', TOKEN '%s', READ_ONLY); USE %[1]s.%[5]s; BEGIN;",
-		sqltext.CatalogAlias(namespace), s.relay.address, endpoint.ServedCatalog, s.relay.token, sqltext.Identifier(schema)))
+	options := "TOKEN " + sqltext.Literal(s.relay.Token) + ", READ_ONLY"
+	return s.do("attach catalog", catalogrelay.Attach(s.relay.URL()+endpoint.ServedCatalog, namespace, schema, options)+"BEGIN;")
 }
 
 // detach makes DuckDB forget the tables and their credentials. If that fails, the session ends.

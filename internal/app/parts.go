@@ -123,7 +123,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 		return err
 	}
 	metadataOptions := p.metadataOptions(schema, listeners)
-	metadataOptions.OffDuty = p.offDuty
+	metadataOptions.OnStandby = p.onStandby
 	metadataOptions.LosslessFailover = p.cfg.Redis.Peers.Enabled()
 	metadataOptions.LogServers = func() string { return p.logs.Servers() }
 	metadataOptions.RedisRun = func() string { return p.crashes.RedisRun() }

@@ -56,8 +56,8 @@ func listenForPeers(address string) (net.Listener, error) {
 	return listen("port in korvet.peers", host, port)
 }
 
-// offDuty implements metadata.Options.OffDuty.
-func (p *process) offDuty() bool { return p.member != nil && !p.member.OnDuty() }
+// onStandby implements metadata.Options.OnStandby.
+func (p *process) onStandby() bool { return p.member != nil && !p.member.Active() }
 
 // memberProblems lists why a member is not ready. Catching up is such a reason, so that a rolling restart waits for it.
 func (p *process) memberProblems() []string {

@@ -102,7 +102,7 @@ func (h health) notReady() []string {
 	}
 	if conflict := p.store.Cluster.AddressConflict(); conflict != nil {
 		why = append(why, conflict.Error())
-	} else if p.store.Cluster.OffDuty() {
+	} else if p.store.Cluster.OnStandby() {
 		why = append(why, "this broker leaves its partitions and groups to the healthy members")
 	}
 	if p.kafka == nil { // a broker still serves its clients

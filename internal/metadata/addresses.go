@@ -12,7 +12,7 @@ import (
 )
 
 // An address leads to one broker, so the partitions of a second broker that advertises it would be unreachable. That
-// broker stays off duty while the first one lives. See docs/adr/placement.md.
+// broker stays on standby while the first one lives. See docs/adr/placement.md.
 
 // addressConflict is a live broker with a better claim to the address of one of this broker's listeners.
 type addressConflict struct {
@@ -31,7 +31,7 @@ func (a *addressConflict) Error() string {
 		"give each broker its own %s, or its own advertised-port", a.holder.ID, a.address, setting)
 }
 
-// AddressConflict returns an error while this broker is off duty because another one has its advertised address.
+// AddressConflict returns an error while this broker is on standby because another one has its advertised address.
 func (c *Cluster) AddressConflict() error {
 	if conflict := c.conflict.Load(); conflict != nil {
 		return conflict

@@ -65,8 +65,8 @@ func TestAnAddressGoesToTheBrokerOnItsMachine(t *testing.T) {
 			t.Errorf("broker %d lists %+v", c.Self().ID, nodes)
 		}
 	}
-	if !copied.Cluster.OffDuty() || owner.Cluster.OffDuty() {
-		t.Errorf("only broker 1 should be off duty:\n%s", &log)
+	if !copied.Cluster.OnStandby() || owner.Cluster.OnStandby() {
+		t.Errorf("only broker 1 should be on standby:\n%s", &log)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestABrokerInheritsTheAddressOfADeadOne(t *testing.T) {
 		}
 	}
 
-	if heir.Cluster.OffDuty() || strings.Contains(log.String(), "ERROR") {
-		t.Errorf("off duty: %t, with the log:\n%s", heir.Cluster.OffDuty(), &log)
+	if heir.Cluster.OnStandby() || strings.Contains(log.String(), "ERROR") {
+		t.Errorf("on standby: %t, with the log:\n%s", heir.Cluster.OnStandby(), &log)
 	}
 }

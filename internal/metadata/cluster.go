@@ -30,7 +30,7 @@ type Cluster struct {
 	joined     atomic.Bool            // this broker sends heartbeats; see Store.Join
 	introduced atomic.Bool            // its first heartbeat has succeeded or failed
 	cutOff     atomic.Bool            // see CutOff
-	offDuty    atomic.Bool            // see OffDuty
+	standby    atomic.Bool            // see OnStandby
 	changes    chan struct{}          // capacity 1
 
 	conflict atomic.Pointer[addressConflict] // see AddressConflict
@@ -119,8 +119,8 @@ func (c *Cluster) newBootID(ctx context.Context, nowMs int64, running uuid.UUID)
 // sendHeartbeat renews this broker's registration and updates the live brokers from the reply. It does nothing after
 // Leave.
 func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
-	if c.mustBeOffDuty() {
-		return c.stayOffDuty(ctx)
+	if c.mustStandBy() {
+		return c.stayOnStandby(ctx)
 	}
 
 	self := c.self
@@ -156,7 +156,7 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 	}
 	c.confirmStanding(ctx, requestedAt)
 	c.setNodes(requestedAt, integer(reply, 1), reply[2:])
-	c.setOffDuty(c.mustBeOffDuty())
+	c.setStandby(c.mustStandBy())
 	return nil
 }
 

@@ -9,7 +9,7 @@ import (
 // KnownNode is a broker that this process has seen registered.
 type KnownNode struct {
 	Node
-	// Absence is for how long it has been dead, stopped or off duty. It grows only while the brokers can be read,
+	// Absence is for how long it has been dead, stopped or on standby. It grows only while the brokers can be read,
 	// because the broker may have returned since.
 	Absence time.Duration
 }

@@ -148,7 +148,7 @@ func (c *Cluster) server() redisconn.Identity {
 }
 
 // setNodes stores the live brokers, unless a more recent list has arrived first. This broker counts as live until it
-// hands over, unless it is off duty. Invalid entries are ignored.
+// hands over, unless it is on standby. Invalid entries are ignored.
 func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueidis.RedisMessage) {
 	r := reading{requestedAt: requestedAt, redisMs: redisMs, server: c.server()}
 	for i := range entries {
@@ -169,7 +169,7 @@ func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueid
 	late := registered && c.opt.Now().Sub(previous.local) > (c.opt.Heartbeat+c.opt.Stale)/2
 	nodes := c.members.live(r)
 	c.checkAddresses(nodes)
-	lacksSelf := !c.handedOver && !c.OffDuty() && !slices.ContainsFunc(nodes, c.isSelf)
+	lacksSelf := !c.handedOver && !c.OnStandby() && !slices.ContainsFunc(nodes, c.isSelf)
 	if len(nodes) == 0 || lacksSelf {
 		nodes = append(nodes, c.self)
 		slices.SortFunc(nodes, compareIDs)

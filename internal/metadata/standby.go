@@ -6,25 +6,25 @@ import (
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
-// OffDuty reports that this broker is not registered, because of Options.OffDuty or an AddressConflict. It still
+// OnStandby reports that this broker is not registered, because of Options.OnStandby or an AddressConflict. It still
 // answers clients, and sends them to the other brokers.
-func (c *Cluster) OffDuty() bool { return c.offDuty.Load() }
+func (c *Cluster) OnStandby() bool { return c.standby.Load() }
 
-func (c *Cluster) mustBeOffDuty() bool { return c.opt.OffDuty() || c.AddressConflict() != nil }
+func (c *Cluster) mustStandBy() bool { return c.opt.OnStandby() || c.AddressConflict() != nil }
 
-// watchDuty takes the broker off duty without waiting for a heartbeat, whose round trips can take many seconds on a
+// watchStandby puts the broker on standby without waiting for a heartbeat, whose round trips can take many seconds on a
 // congested link. It returns when ctx ends.
-func (c *Cluster) watchDuty(ctx context.Context) {
+func (c *Cluster) watchStandby(ctx context.Context) {
 	for wait.Sleep(ctx, pauseTick) {
-		if c.joined.Load() && c.mustBeOffDuty() && !c.OffDuty() {
-			_ = c.stayOffDuty(ctx) // The heartbeats repeat it, and report a failure.
+		if c.joined.Load() && c.mustStandBy() && !c.OnStandby() {
+			_ = c.stayOnStandby(ctx) // The heartbeats repeat it, and report a failure.
 		}
 	}
 }
 
-// stayOffDuty takes the place of a heartbeat. It deregisters the broker each time, since a failover may undo that.
-func (c *Cluster) stayOffDuty(ctx context.Context) error {
-	c.setOffDuty(true)
+// stayOnStandby takes the place of a heartbeat. It deregisters the broker each time, since a failover may undo that.
+func (c *Cluster) stayOnStandby(ctx context.Context) error {
+	c.setStandby(true)
 
 	requestedAt := c.opt.Now()
 	if err := c.deregister(ctx); err != nil {
@@ -35,9 +35,9 @@ func (c *Cluster) stayOffDuty(ctx context.Context) error {
 	return c.readNodes(ctx, c.opt.Now())
 }
 
-func (c *Cluster) setOffDuty(off bool) {
-	wasOff := c.offDuty.Swap(off)
-	if off == wasOff {
+func (c *Cluster) setStandby(on bool) {
+	wasOn := c.standby.Swap(on)
+	if on == wasOn {
 		return
 	}
 
@@ -47,9 +47,9 @@ func (c *Cluster) setOffDuty(off bool) {
 	c.notify()
 
 	switch {
-	case off && c.AddressConflict() != nil:
+	case on && c.AddressConflict() != nil:
 		c.conn.log.Info("this broker waits until no other one has its advertised address")
-	case off:
+	case on:
 		c.conn.log.Info("this broker leaves its partitions and groups to the others until its machine is healthy")
 	default:
 		c.conn.log.Info("this broker takes its partitions and groups")

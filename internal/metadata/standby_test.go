@@ -9,11 +9,11 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
-func TestNoBrokerPlacesPartitionsOnOneThatIsOffDuty(t *testing.T) {
+func TestNoBrokerPlacesPartitionsOnOneThatIsOnStandby(t *testing.T) {
 	redis := redistest.Start(t)
 	off := false
 	opt := options(t, 2)
-	opt.OffDuty = func() bool { return off }
+	opt.OnStandby = func() bool { return off }
 	sick := open(t, redis, opt)
 	other := open(t, redis, options(t, 1))
 
@@ -28,19 +28,19 @@ func TestNoBrokerPlacesPartitionsOnOneThatIsOffDuty(t *testing.T) {
 				t.Errorf("broker %d lists %+v, want the first %d; cut off: %t", c.Self().ID, nodes, want, c.CutOff())
 			}
 		}
-		if sick.Cluster.OffDuty() != off {
-			t.Errorf("OffDuty is not %t", off)
+		if sick.Cluster.OnStandby() != off {
+			t.Errorf("OnStandby is not %t", off)
 		}
 	}
 }
 
-func TestABrokerThatStartsOffDutyIsNotCutOff(t *testing.T) {
+func TestABrokerThatStartsOnStandbyIsNotCutOff(t *testing.T) {
 	redis := redistest.Start(t)
 	open(t, redis, options(t, 1))
 
 	var log strings.Builder
 	opt := options(t, 2)
-	opt.OffDuty = func() bool { return true }
+	opt.OnStandby = func() bool { return true }
 	opt.Log = slog.New(slog.NewTextHandler(&log, nil))
 	nodes := open(t, redis, opt).Cluster.Nodes()
 

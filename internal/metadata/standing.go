@@ -112,12 +112,12 @@ func (c *Cluster) hasStanding() bool {
 	return now.Sub(c.members.standing) <= c.opt.Stale+grace || now.Sub(c.members.excused) <= grace
 }
 
-// publishNodes makes the listed brokers the result of Nodes. Without standing or off duty it leaves this one out, so
+// publishNodes makes the listed brokers the result of Nodes. Without standing or on standby it leaves this one out, so
 // that its clients are sent where the other brokers send theirs. mu is held.
 func (c *Cluster) publishNodes() {
 	nodes, cutOff := c.listed, !c.hasStanding()
-	relieved := c.OffDuty() && slices.ContainsFunc(nodes, c.isOther)
-	if cutOff || relieved {
+	standsBy := c.OnStandby() && slices.ContainsFunc(nodes, c.isOther)
+	if cutOff || standsBy {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), c.isSelf)
 	}
 	before := *c.nodes.Swap(&nodes)

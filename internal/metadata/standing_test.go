@@ -50,11 +50,11 @@ func TestABrokerIsNotCutOffWhileItsFirstHeartbeatIsUnderWay(t *testing.T) {
 	redis := redistest.Start(t)
 	open(t, redis, options(t, 1))
 
-	// A heartbeat begins by calling OffDuty, which here stands in for a tick of watchPauses.
+	// A heartbeat begins by calling OnStandby, which here stands in for a tick of watchPauses.
 	var starting *Store
 	var cutOff []bool
 	opt := options(t, 2)
-	opt.OffDuty = func() bool {
+	opt.OnStandby = func() bool {
 		starting.Cluster.checkStanding()
 		cutOff = append(cutOff, starting.Cluster.CutOff())
 		return false

@@ -40,8 +40,8 @@ type Options struct {
 	// CaughtUp, if set, reports whether Redis has been compared with the object store. AwaitCatchUp does not wait for a
 	// store that is down.
 	CaughtUp func() bool
-	// OffDuty, if set, reports whether this broker should leave its partitions and groups to others.
-	OffDuty func() bool
+	// OnStandby, if set, reports whether this broker should leave its partitions and groups to others.
+	OnStandby func() bool
 	// LosslessFailover says that a new Redis primary has every confirmed heartbeat, as in a replicated cluster.
 	LosslessFailover bool
 	// LogServers, if set, identifies the Redis servers that hold the logs now.
@@ -78,8 +78,8 @@ func (o *Options) setDefaults() {
 	if o.CaughtUp == nil {
 		o.CaughtUp = func() bool { return true }
 	}
-	if o.OffDuty == nil {
-		o.OffDuty = func() bool { return false }
+	if o.OnStandby == nil {
+		o.OnStandby = func() bool { return false }
 	}
 	if o.Now == nil {
 		o.Now = time.Now
@@ -164,7 +164,7 @@ func (s *Store) Healthy() bool { return s.conn.healthy.Load() }
 func (s *Store) Run(ctx context.Context) error {
 	if !s.opt.NoBroker {
 		go s.Cluster.watchPauses(ctx)
-		go s.Cluster.watchDuty(ctx)
+		go s.Cluster.watchStandby(ctx)
 	}
 	tick := time.NewTicker(s.opt.Heartbeat)
 	defer tick.Stop()

@@ -69,7 +69,7 @@ type Node struct {
 	caller      *caller
 	agent       *agent
 	coordinator *coordinator
-	onDuty      atomic.Bool
+	active      atomic.Bool
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -106,7 +106,7 @@ func Start(o Options) (*Node, error) {
 	return n, nil
 }
 
-// Stop hands this machine's duties to the others, detaches its Redis and closes all connections. The caller stops Redis
+// Stop hands this machine's roles to the others, detaches its Redis and closes all connections. The caller stops Redis
 // afterwards.
 func (n *Node) Stop() {
 	n.awaitOthers()
@@ -136,17 +136,17 @@ func (n *Node) awaitOthers() {
 	}
 }
 
-// OnDuty reports whether this machine's broker should lead partitions and coordinate groups.
-func (n *Node) OnDuty() bool { return n.onDuty.Load() }
+// Active reports whether this machine's broker should lead partitions and coordinate groups.
+func (n *Node) Active() bool { return n.active.Load() }
 
 // AnyRewrites reports whether the Redis of a member that responds is rewriting its append-only file.
 func (n *Node) AnyRewrites() bool {
 	return slices.ContainsFunc(n.board.view().reports, func(r *report) bool { return r != nil && r.Rewriting })
 }
 
-// followHealth keeps OnDuty current and logs what changes, until the member leaves.
+// followHealth keeps Active current and logs what changes, until the member leaves.
 func (n *Node) followHealth(ctx context.Context) {
-	var d duty
+	var policy standbyPolicy
 	j := journal{log: n.opt.Log, before: n.Status()}
 	for {
 		v, changed := n.board.follow()
@@ -154,8 +154,8 @@ func (n *Node) followHealth(ctx context.Context) {
 			return
 		}
 
-		d.note(v.health, v.self, time.Now())
-		n.onDuty.Store(d.state == onDuty)
+		policy.note(v.health, v.self, time.Now())
+		n.active.Store(policy.state == active)
 		j.note(v.status(), time.Now())
 
 		select {

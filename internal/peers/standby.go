@@ -6,82 +6,84 @@ import (
 	"github.com/korvet-io/korvet/internal/peers/election"
 )
 
-// Moving partitions disturbs clients, so a member's duty follows its health with a delay.
+// The broker of an unhealthy member goes on standby: it leaves its partitions and groups to the others. Moving them
+// disturbs clients, so the broker's state follows the member's health with a delay.
 const (
-	// reliefDelay is how long an unhealthy member keeps its partitions, unless its disk is at fault.
-	reliefDelay = 5 * time.Second
+	// standbyDelay is how long an unhealthy member keeps its partitions, unless its disk is at fault.
+	standbyDelay = 5 * time.Second
 	// returnDelay is how long a member must be healthy, or needed, before it takes them back.
 	returnDelay = 5 * time.Second
 
-	// A member may be healthy only as long as it has no partitions. If it is relieved within relapseWindow of its
-	// return, it must be healthy for twice as long, up to maxDoublings times.
+	// A member may be healthy only as long as it has no partitions. If it goes on standby within relapseWindow of
+	// its return, it must be healthy for twice as long, up to maxDoublings times.
 	relapseWindow = 30 * time.Second
 	maxDoublings  = 6
 )
 
-type dutyState int
+type brokerState int
 
 const (
-	starting dutyState = iota // it has had no partitions yet
-	onDuty
-	relieved
+	starting brokerState = iota // it has had no partitions yet
+	active
+	standby
 )
 
-// duty decides whether a member's broker leads partitions and coordinates groups. It is not safe for concurrent use.
-type duty struct {
-	state dutyState
+// standbyPolicy decides whether a member's broker leads partitions and coordinates groups. It is not safe for
+// concurrent use.
+type standbyPolicy struct {
+	state brokerState
 	due   time.Time // since when the state should change; zero if it should not
 
-	returned time.Time // when its last relief ended
+	returned time.Time // when it last came back from standby
 	relapses int       // in a row
 }
 
 // note takes in the health of all members.
-func (d *duty) note(a election.Assessment, self int, now time.Time) {
-	wanted, delay := d.wanted(a, self)
-	if wanted == d.state {
-		d.due = time.Time{}
+func (p *standbyPolicy) note(a election.Assessment, self int, now time.Time) {
+	wanted, delay := p.wanted(a, self)
+	if wanted == p.state {
+		p.due = time.Time{}
 		return
 	}
 
-	if d.due.IsZero() {
-		d.due = now
+	if p.due.IsZero() {
+		p.due = now
 	}
-	if now.Sub(d.due) >= delay {
-		d.enter(wanted, now)
+	if now.Sub(p.due) >= delay {
+		p.enter(wanted, now)
 	}
 }
 
-func (d *duty) enter(state dutyState, now time.Time) {
+func (p *standbyPolicy) enter(state brokerState, now time.Time) {
 	switch {
-	case d.state == relieved:
-		d.returned = now
-	case now.Sub(d.returned) < relapseWindow:
-		d.relapses++
+	case p.state == standby:
+		p.returned = now
+	case now.Sub(p.returned) < relapseWindow:
+		p.relapses++
 	default:
-		d.relapses = 0
+		p.relapses = 0
 	}
 
-	d.state = state
-	d.due = time.Time{}
+	p.state = state
+	p.due = time.Time{}
 }
 
 // wanted returns the state that fits the members' health, and for how long it must have done so.
-func (d *duty) wanted(a election.Assessment, self int) (dutyState, time.Duration) {
+func (p *standbyPolicy) wanted(a election.Assessment, self int) (brokerState, time.Duration) {
 	own := a[self]
 	switch {
-	case own == election.Healthy && d.state == starting:
-		return onDuty, 0
-	case own == election.Waiting && d.state != onDuty:
-		return d.state, 0
+	case own == election.Healthy && p.state == starting:
+		return active, 0
+	case own == election.Waiting && p.state != active:
+		return p.state, 0
 	case !a.CanSpare(self):
-		return onDuty, returnDelay
+		return active, returnDelay
 	case own == election.Healthy:
-		return onDuty, returnDelay << min(d.relapses, maxDoublings)
-	case d.state != onDuty:
-		return d.state, 0
+		return active, returnDelay << min(p.relapses, maxDoublings)
+	case p.state != active:
+		return p.state, 0
 	case a.MustYield(self):
-		return relieved, 0
+		return standby, 0
 	}
-	return relieved, reliefDelay
+	return standby, standbyDelay
 }

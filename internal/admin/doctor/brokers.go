@@ -184,7 +184,7 @@ func (d diagnosis) brokers(ctx context.Context) (findings []Finding) {
 			"addresses and the built-in catalog were not checked",
 			"start one with 'korvet server' or 'systemctl start korvet'"))
 	}
-	findings = append(findings, d.membersOffDuty(slices.Concat(brokers.Live, brokers.Silent))...)
+	findings = append(findings, d.membersOnStandby(slices.Concat(brokers.Live, brokers.Silent))...)
 
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()

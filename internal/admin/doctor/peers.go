@@ -53,8 +53,8 @@ func (d diagnosis) replicated(ctx context.Context) []Finding {
 	return findings
 }
 
-// membersOffDuty reports the members whose brokers are not registered. Such a member may well be in sync.
-func (d diagnosis) membersOffDuty(registered []metadata.Node) (findings []Finding) {
+// membersOnStandby reports the members whose brokers are not registered. Such a member may well be in sync.
+func (d diagnosis) membersOnStandby(registered []metadata.Node) (findings []Finding) {
 	for id, address := range d.Redis.Peers.Addresses() {
 		if !slices.ContainsFunc(registered, func(n metadata.Node) bool { return int(n.ID) == id }) {
 			findings = append(findings, Check{Area: "broker"}.Warn(

@@ -42,7 +42,7 @@ type Cluster interface {
 	Nodes() []metadata.Node
 	// Listed returns the brokers that clients should know. It may include one that leads nothing.
 	Listed() []metadata.Node
-	// Known returns the live brokers and those that are dead, stopped or off duty, sorted by id.
+	// Known returns the live brokers and those that are dead, stopped or on standby, sorted by id.
 	Known() []metadata.KnownNode
 	// Overdue returns the brokers that have not been heard from since a recent failover of Redis.
 	Overdue() []int32

@@ -8,8 +8,8 @@ import (
 // A rewrite that only shortens the next start is never urgent. It waits until it is unlikely to delay clients.
 
 const (
-	// rewriteDuty is how many times their CPU time passes for these rewrites, so that they take 5% of a core.
-	rewriteDuty = 20
+	// rewritePauseFactor is how many times their CPU time passes for these rewrites, so that they take 5% of a core.
+	rewritePauseFactor = 20
 	// maxCredit is how much time without them is saved up.
 	maxCredit = 10 * time.Minute
 	// quietLoad is the part of a core below which a server is quiet. The load is averaged over about loadMemory.
@@ -53,12 +53,12 @@ func (p pace) after(now time.Time, cpu time.Duration, worthwhile bool) pace {
 
 // afterRewrite returns the pace that follows the start of such a rewrite.
 func (p pace) afterRewrite(cost time.Duration) pace {
-	return pace{at: p.at, cpu: p.cpu, load: p.load, credit: p.credit - rewriteDuty*cost}
+	return pace{at: p.at, cpu: p.cpu, load: p.load, credit: p.credit - rewritePauseFactor*cost}
 }
 
 // allows reports whether a rewrite may begin. A busy server earns it first, so a burst that grows the data faster than
 // that is never interrupted. Members get the same writes, so each leaves time for those with an earlier turn.
 func (p pace) allows(cost time.Duration, turn int) bool {
 	others := time.Duration(turn) * (elapsedPerCost*cost + turnGap)
-	return p.quietDue > others || p.due > rewriteDuty*cost+others
+	return p.quietDue > others || p.due > rewritePauseFactor*cost+others
 }

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// Checks pause for checkPause, or for checkDuty times as long as the last one took.
-	checkPause = 250 * time.Millisecond
-	checkDuty  = 20
+	// Checks pause for checkPause, or for checkPauseFactor times as long as the last one took.
+	checkPause       = 250 * time.Millisecond
+	checkPauseFactor = 20
 	// recheckAfter is how long a snapshot that showed nothing to do stands while usage stays the same.
 	recheckAfter = 10 * time.Second
 	// changePart is the part of maxmemory by which usage must change for an earlier snapshot.
@@ -69,7 +69,7 @@ func (w *Watcher) Run(ctx context.Context) {
 					"redis", u.Shard, "error", err)
 			}
 		}
-		wait.Sleep(ctx, min(recheckAfter, max(checkPause, checkDuty*time.Since(began))))
+		wait.Sleep(ctx, min(recheckAfter, max(checkPause, checkPauseFactor*time.Since(began))))
 	}
 }
 

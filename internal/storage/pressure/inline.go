@@ -57,7 +57,7 @@ func (s *inlineShare) run(ctx context.Context) {
 		began := time.Now()
 		s.monitor.read(ctx)
 		wait.Notify(s.shard.monitor.wake) // the worker acts on readings, which are rare without maxmemory
-		wait.Sleep(ctx, max(measurePause, measureDuty*time.Since(began)))
+		wait.Sleep(ctx, max(measurePause, measurePauseFactor*time.Since(began)))
 	}
 }
 

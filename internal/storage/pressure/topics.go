@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// Measurements pause for measurePause, or for measureDuty times as long as the last one took.
-	measurePause = 250 * time.Millisecond
-	measureDuty  = 10
+	// Measurements pause for measurePause, or for measurePauseFactor times as long as the last one took.
+	measurePause       = 250 * time.Millisecond
+	measurePauseFactor = 10
 	// idleMeasureInterval is how often a full Redis is measured while this broker writes nothing to it.
 	idleMeasureInterval = 2 * time.Second
 	// heldFor is how long after a refusal a topic's writes are refused without waiting, if they do not fit.
@@ -65,7 +65,7 @@ func (ts *topics) run(ctx context.Context, m *Monitor, measure func(context.Cont
 				ts.update(snapshot.ByName(), included, u)
 			}
 		}
-		wait.Sleep(ctx, max(measurePause, measureDuty*time.Since(began)))
+		wait.Sleep(ctx, max(measurePause, measurePauseFactor*time.Since(began)))
 	}
 }
 

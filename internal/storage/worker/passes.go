@@ -20,8 +20,8 @@ import (
 const (
 	// blockedRetry is how often a segment is checked again while an open transaction keeps it from being copied.
 	blockedRetry = 5 * time.Second
-	// inlinePassDuty bounds the time in passes for inline batches that find nothing to do to a tenth.
-	inlinePassDuty = 10
+	// inlinePassPauseFactor bounds the time in passes for inline batches that find nothing to do to a tenth.
+	inlinePassPauseFactor = 10
 )
 
 // passRunner seals, drops and copies the segments of tiered topics without waiting for a tick. Each pass reads the
@@ -173,7 +173,7 @@ func (r *passRunner) forInline(ctx context.Context, u pressure.Usage) error {
 	plan := r.plan(planner.InlineShare, targets, u)
 	if plan.Idle() {
 		schedule.inline.recordPass(began, u, false)
-		schedule.inlineNotBefore = began.Add(inlinePassDuty * r.now().Sub(began))
+		schedule.inlineNotBefore = began.Add(inlinePassPauseFactor * r.now().Sub(began))
 		return nil
 	}
 	return r.carryOut(ctx, targets, plan)

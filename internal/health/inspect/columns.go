@@ -70,10 +70,10 @@ func (t *Table) Backfill() (b Backfill) {
 	}
 	columns := t.found.State.Columns(typedcolumns.Limits{}).Columns()
 	untypedUntil := t.found.State.UntypedUntil()
-	refills := merge.RefillsOf(t.found.State)
+	reconversion := merge.ReconversionOf(t.found.State)
 	for _, list := range t.files.Data {
 		for _, f := range list {
-			if f.Outdated() || f.NeedsBackfill(columns, untypedUntil) || refills.Needs(&f) {
+			if f.Outdated() || f.NeedsBackfill(columns, untypedUntil) || reconversion.Needs(&f) {
 				b.Files++
 				b.Rows += f.Rows
 				b.Bytes += f.Bytes

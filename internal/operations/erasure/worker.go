@@ -52,7 +52,7 @@ func (w *Worker) Continue(ctx context.Context, job *upkeep.Job, settings upkeep.
 	}
 
 	r := &run{
-		worker: w, job: job, settings: settings, eraser: expunge.Steps{Table: table}, erasure: expunge.ErasureOf(s),
+		worker: w, job: job, settings: settings, table: expunge.Steps{Table: table}, erasure: expunge.ErasureOf(s),
 	}
 	if !r.erasure.Running() {
 		return nil
@@ -94,7 +94,7 @@ type run struct {
 	worker   *Worker
 	job      *upkeep.Job
 	settings upkeep.Settings
-	eraser   expunge.Steps
+	table    expunge.Steps
 	erasure  expunge.Erasure
 }
 
@@ -114,7 +114,7 @@ func (r *run) advance(ctx context.Context) error {
 	// Save fails if the table has a newer request, or a commit by a later worker. Otherwise this progress could replace
 	// a request for rows that were deleted after these stages ran. An external catalog cannot make that check atomic,
 	// so Client.follow repeats a request that was overwritten.
-	if saveErr := r.eraser.Save(ctx, r.job.Fence, e, log.evictions); saveErr != nil {
+	if saveErr := r.table.Save(ctx, r.job.Fence, e, log.evictions); saveErr != nil {
 		return saveErr
 	}
 	return err
@@ -153,7 +153,7 @@ func (r *run) work(ctx context.Context, log *localLog) (expunge.Stage, error) {
 	case expunge.StageRedis:
 		// The table now has every record that has left Redis, so no later copy can add a row that must be erased.
 		// BeginRewrites fixes the set of files here, which lets the next stage end on a table that keeps growing.
-		return expunge.StageFiles, r.eraser.BeginRewrites(ctx, r.job.Fence, e, r.settings.Merge)
+		return expunge.StageFiles, r.table.BeginRewrites(ctx, r.job.Fence, e, r.settings.Merge)
 	case expunge.StageFiles:
 		return expunge.StageGrace, r.rewriteFiles(ctx)
 	case expunge.StageGrace:
@@ -170,13 +170,13 @@ func (r *run) rewriteFiles(ctx context.Context) error {
 
 	rules := r.settings.Merge
 	for {
-		merged, err := r.eraser.RewriteFiles(ctx, r.job.Fence, &r.erasure, rules)
+		merged, err := r.table.RewriteFiles(ctx, r.job.Fence, &r.erasure, rules)
 		if err != nil {
 			return err
 		}
 		if merged.Files == 0 {
 			// Old snapshots keep the replaced files from being deleted, and old manifests hold their column bounds.
-			return r.eraser.CutHistory(ctx, r.job.Fence, &r.erasure)
+			return r.table.CutHistory(ctx, r.job.Fence, &r.erasure)
 		}
 		r.erasure.Rewritten += merged.Files
 		if rules.Yield != nil && rules.Yield() {
@@ -197,7 +197,7 @@ func (r *run) deleteFiles(ctx context.Context) error {
 		return waiting("a running backup needs the replaced files")
 	}
 
-	err := r.eraser.DeleteFiles(ctx, r.job.Fence, e)
+	err := r.table.DeleteFiles(ctx, r.job.Fence, e)
 	if errors.Is(err, objstore.ErrNotFound) { // an engine has expired snapshots since the cut, so cut again
 		e.Stage = expunge.StageFiles
 	}

@@ -67,7 +67,7 @@ func (j *job) commitColumns(ctx context.Context, set *typedcolumns.Set) error {
 // review changes the types of an auto table if its counts call for that, and then returns errNewColumns.
 func (j *job) review(ctx context.Context) error {
 	t := j.tail
-	if !t.columns.Auto() || t.awaitsRefill || t.view != nil {
+	if !t.columns.Auto() || t.awaitsBackfill || t.view != nil {
 		return nil
 	}
 
@@ -128,7 +128,7 @@ func (t *tail) useColumns(set *typedcolumns.Set) {
 func (j *job) completeRows(ctx context.Context, columns []typedcolumns.Column) (err error) {
 	t := j.tail
 	t.unfilled = nil
-	t.awaitsRefill = false
+	t.awaitsBackfill = false
 	if t.replacesBase {
 		return nil
 	}
@@ -154,7 +154,7 @@ func (j *job) completeRows(ctx context.Context, columns []typedcolumns.Column) (
 	case dirty:
 		return errCompacting
 	default:
-		t.awaitsRefill = true
+		t.awaitsBackfill = true
 	}
 	return nil
 }

@@ -31,13 +31,13 @@ type tail struct {
 	overlay *overlay.Overlay
 
 	// replacesBase means that the pieces hold the table's rows too, because those need other columns or compaction.
-	replacesBase bool
-	prepared     bool                  // replacesBase, unfilled and columns fit the table
-	unfilled     map[int]bool          // by id, the columns that lack the values of some of the table's files
-	awaitsRefill bool                  // some of the table's files lack values, so their counts are incomplete
-	columns      *typedcolumns.Set     // nil if the table has only raw values
-	written      []typedcolumns.Column // the columns for which the pieces have all values
-	missing      []schema.ID           // some of the schemas that records named and the registry did not have
+	replacesBase   bool
+	prepared       bool                  // replacesBase, unfilled and columns fit the table
+	unfilled       map[int]bool          // by id, the columns that lack the values of some of the table's files
+	awaitsBackfill bool                  // some of the table's files lack values, so their counts are incomplete
+	columns        *typedcolumns.Set     // nil if the table has only raw values
+	written        []typedcolumns.Column // the columns for which the pieces have all values
+	missing        []schema.ID           // some of the schemas that records named and the registry did not have
 
 	parts     []part // by partition
 	pieces    []piece

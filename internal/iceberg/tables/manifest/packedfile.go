@@ -73,7 +73,7 @@ func withDataFile(e iceberg.ManifestEntry, d iceberg.DataFile) iceberg.ManifestE
 	return iceberg.NewManifestEntry(e.Status(), new(e.SnapshotID()), sequence, e.FileSequenceNum(), d)
 }
 
-// fileContents is what decides whether a data file needs a backfill or a refill. It does not change.
+// fileContents is what decides whether a data file needs a backfill or a reconversion. It does not change.
 type fileContents struct {
 	counted   []int         // the ids of the columns whose values the manifest counts, in ascending order
 	nanCounts map[int]int64 // they hold the file's tally

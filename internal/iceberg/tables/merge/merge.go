@@ -183,7 +183,7 @@ type planner struct {
 	drop         *rewrite.ValueDrop    // nil unless values are dropped
 	backfill     []typedcolumns.Column // the columns that files are checked for
 	untypedUntil manifest.Untyped      // see tables.State.UntypedUntil
-	refills      Refills               // further files that are rewritten like those that need a backfill
+	reconversion Reconversion          // further files that are rewritten like those that need a backfill
 	columns      rewrite.Columns       // for the new files
 }
 
@@ -196,7 +196,7 @@ func newPlanner(
 	if r.Typed {
 		r.backfill = columns.List
 		r.untypedUntil = s.UntypedUntil()
-		r.refills = refillsFor(ctx, s, files, r.Format, t.Schemas)
+		r.reconversion = reconversionFor(ctx, s, files, r.Format, t.Schemas)
 	}
 	if r.Typed && r.DropValues {
 		r.drop = rewrite.NewValueDrop(s, columns.List)

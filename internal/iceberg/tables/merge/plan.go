@@ -100,8 +100,8 @@ func planTrim(p int32, data []manifest.File, r *planner) (g rewrite.Group) {
 // needsRepair reports whether a file is rewritten at once. To be refilled, an engine's file waits for a merge that is
 // due. Rewriting it at once would make the engine's next statement fail.
 func (r *planner) needsRepair(f *manifest.File) bool {
-	ownRefill := f.Own() && r.refills.Needs(f)
-	return f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil) || ownRefill
+	reconverts := f.Own() && r.reconversion.Needs(f)
+	return f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil) || reconverts
 }
 
 // planPartition is planMerge for some adjacent files of one partition, without trims and clustering.
@@ -148,7 +148,7 @@ func planPartition(p int32, data []manifest.File, all *manifest.Files, r *planne
 		}
 
 		g.Add(f)
-		must = must || overlaps || deleted || r.refills.Needs(&f) || f.IsRun()
+		must = must || overlaps || deleted || r.reconversion.Needs(&f) || f.IsRun()
 		repair = repair || r.needsRepair(&f)
 		end = max(end, f.Last)
 	}

@@ -66,12 +66,12 @@ func TestMergesRewriteARowFewTimes(t *testing.T) {
 	}
 }
 
-func TestAnEnginesFileIsRefilledOnlyWhenAMergeIsDue(t *testing.T) {
+func TestAnEnginesFileIsReconvertedOnlyWhenAMergeIsDue(t *testing.T) {
 	files := &manifest.Files{
 		Data: map[int32][]manifest.File{0: {{Location: "data/00000-0-engine.parquet", Last: 9, Bytes: 1000}}},
 	}
 	rules := &planner{
-		Rules: Rules{TargetBytes: 128 << 20, MinFiles: 16, RepairOnly: true}, refills: Refills{engines: true},
+		Rules: Rules{TargetBytes: 128 << 20, MinFiles: 16, RepairOnly: true}, reconversion: Reconversion{engines: true},
 	}
 	if groups := planMerge(files, rules); len(groups) != 0 {
 		t.Errorf("a tick without a due merge rewrites %d groups, want none", len(groups))

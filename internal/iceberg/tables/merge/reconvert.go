@@ -10,9 +10,9 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-// Refills selects the files that have the table's columns, but whose cells would be better if they were derived again.
+// Reconversion selects the files that have the table's columns, but whose cells would be better if they were derived again.
 // The zero value selects none.
-type Refills struct {
+type Reconversion struct {
 	outdated   bool                  // korvet's files without a tally, or from before typedcolumns.SchemaRevision
 	engines    bool                  // engines' files, which may have copied the nulls of a missing schema
 	format     *typedcolumns.Format  // files of another format whose records this one may fill
@@ -21,10 +21,10 @@ type Refills struct {
 	registered map[schema.ID]bool    // files that missed one of these schemas
 }
 
-// RefillsOf returns the selection that follows from the table alone, without the topic's settings and the registry.
-func RefillsOf(s *tables.State) Refills {
+// ReconversionOf returns the selection that follows from the table alone, without the topic's settings and the registry.
+func ReconversionOf(s *tables.State) Reconversion {
 	columns := tables.TypedColumns(s.Metadata())
-	return Refills{
+	return Reconversion{
 		columns:  columns,
 		retired:  needlessColumns(s),
 		outdated: slices.ContainsFunc(columns, typedcolumns.Column.FromSchema),
@@ -42,11 +42,11 @@ func needlessColumns(s *tables.State) []typedcolumns.Column {
 	return slices.DeleteFunc(s.Columns(typedcolumns.Limits{}).Columns(), isWritten)
 }
 
-// refillsFor returns the whole selection.
-func refillsFor(
+// reconversionFor returns the whole selection.
+func reconversionFor(
 	ctx context.Context, s *tables.State, files *manifest.Files, format typedcolumns.Format, schemas schema.Source,
-) Refills {
-	r := RefillsOf(s)
+) Reconversion {
+	r := ReconversionOf(s)
 	r.outdated = r.outdated || format.Decodes()
 	r.format = &format
 	r.registered = registered(ctx, schemas, files.MissingSchemas())
@@ -54,7 +54,7 @@ func refillsFor(
 }
 
 // Needs reports whether a file is selected.
-func (r *Refills) Needs(f *manifest.File) bool {
+func (r *Reconversion) Needs(f *manifest.File) bool {
 	if !f.Own() {
 		return r.engines
 	}

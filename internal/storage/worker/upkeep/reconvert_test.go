@@ -19,7 +19,7 @@ func (r *rig) unfilled(reason typedcolumns.Reason) (count int64) {
 	return count
 }
 
-func TestOnlyTheFilesThatMissedASchemaAreRefilledWhenItComes(t *testing.T) {
+func TestOnlyTheFilesThatMissedASchemaAreReconvertedWhenItComes(t *testing.T) {
 	r := newNestedRig(t, fromSchemas)
 	r.settings.NoMerge, r.settings.Merge.TargetBytes = true, 1
 	r.prefixes[1] = schema.AppendID(nil, schema.ID{Number: 3})

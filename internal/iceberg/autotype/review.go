@@ -27,8 +27,9 @@ func (c *Counts) Typed() (n int64) {
 	return n
 }
 
-// AreAlike reports whether a text field should get the type of its Main family. That takes half the share of odd values
-// at which a field becomes text, so that it does not go back and forth.
+// AreAlike reports whether a text field should get the type of its Main family. Its odd values must be at most half as
+// common as those that turn a field into text. Without that hysteresis, a field near the threshold would change its type
+// back and forth, and each change rewrites the table.
 func (c *Counts) AreAlike() bool {
 	family := c.Main()
 	odd := c.Held - c.AsText[family]
@@ -67,6 +68,8 @@ type review struct {
 }
 
 func (v review) field(c datafile.Column, depth int) datafile.Column {
+	// A few stray values, such as "free" among a million prices, stay null and are counted, so that the column remains
+	// useful as a number. If they are common, the nulls would hide real data, and the field becomes text.
 	n := v.counts(c.ID)
 	if n.Odd > 0 && !rare(n.Odd, n.Held+n.Odd) {
 		v.Leaves += c.Leaves() - 1

@@ -128,6 +128,9 @@ func (s *Set) canAddColumn(nameBytes int) bool {
 
 // meet adds or widens a column so that it holds the values of a need. It checks the column again, because another
 // partition may have changed it since the need was found. The caller holds s.mu.
+//
+// A field has one column, so that a sum over it misses no value. That column only ever widens here: a long to a double,
+// and anything to text. Text holds every value, so a field costs at most two backfills, whatever its records have.
 func (s *Set) meet(n need) {
 	switch c := s.target(n.field); {
 	case c == nil && s.canAddColumn(len(n.field.name)):
@@ -135,13 +138,14 @@ func (s *Set) meet(n need) {
 		added.Name = s.plainName(n.field)
 		added.setKind(n.narrowest())
 		s.add(added)
-	case c != nil && c.input == schemaOnly:
+	case c != nil && c.input == schemaOnly: // A schema has made the column. Let it read plain JSON too, and try again.
 		c.input = schemaOrJSON
 		s.version++
-	case c == nil || c.fixedType() || n.holders.has(c.kind):
+	case c == nil || c.fixedType() || n.holders.has(c.kind): // no room for a column, a declared type, or wide enough
 	case c.kind == kindLong && n.holders.has(kindDouble):
 		s.widen(*c, kindDouble)
 	default:
+		// Text is chosen over a null, which would hide real values, such as a postal code with a letter.
 		text := *c
 		text.setKind(kindString)
 		// If the values include a fraction, the type that would restore the numbers is double, and not the former long.

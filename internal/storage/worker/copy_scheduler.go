@@ -18,7 +18,15 @@ import (
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
-// copyScheduler runs copy rounds to the remote tier in the background.
+// copyScheduler runs copy rounds to the remote tier in the background. Three decisions determine what is copied next:
+//
+//   - When records become eligible. Only sealed segments are copied, so package planner decides this by sealing.
+//   - Which topic is next. The queue is first in, first out, with one job for each topic, because a table takes one
+//     commit at a time. A round starts no new file after a minute, and a topic with more work goes to the back. A
+//     backlog thus cannot starve the other topics, and no topic has priority, even under memory pressure.
+//   - Which segments a round takes. They are always the oldest that the table lacks: see planCopy in package copying.
+//
+// Topics of the shared layout run as one batch, so that each L0 object is downloaded once for all of them.
 type copyScheduler struct {
 	copier   func() *copying.Copier // returns nil without a remote tier
 	leases   *bucketLeases

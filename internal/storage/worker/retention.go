@@ -37,7 +37,15 @@ type retentionRedis interface {
 }
 
 // retention applies a topic's retention settings to one partition in Redis: it raises the log start, drops or trims the
-// data below it, and seals the open segment when that is due.
+// data below it, and seals the open segment when that is due. Package upkeep does the same for the records that only the
+// table holds.
+//
+// There are two kinds of limit. retention.ms and retention.bytes bound the whole log: they raise the log start, and the
+// records below it are gone for consumers, whether or not they were copied. local.retention.ms and
+// local.retention.bytes only say how long a copied segment also stays in Redis, and never remove a record from the log.
+//
+// Raising the log start and freeing the memory are separate steps, in that order. A consumer thus gets
+// OFFSET_OUT_OF_RANGE and never a silent gap, and after a crash the next tick finds what is left to free.
 type retention struct {
 	redis    retentionRedis
 	leases   *bucketLeases
@@ -73,13 +81,17 @@ func (r *retention) reread(ctx context.Context, t *tick.Target) error {
 // step runs the first step that is due, and reports whether there was one.
 func (r *retention) step(ctx context.Context, t *tick.Target) (more bool, err error) {
 	z := r.sizes.of(t)
+
+	// A changed setting is recorded in the partition's registry before anything is removed under it.
 	if t.Config.CompactsInTable() && !t.Status.CompactedTier {
 		return true, r.redis.MarkCompactedTier(ctx, t.Keys, t.Claim())
 	}
 	if t.Config.KeepsHistory && !t.Status.TableHistory {
 		return true, r.redis.MarkTableHistory(ctx, t.Keys, t.Claim())
 	}
-	// If the topic is compacted in Redis, a pass is running the rewrite or will clean up after it.
+
+	// A compaction pass has left a half-rewritten stream. If the topic is still compacted in Redis, that pass is
+	// running, or the next one will clean up.
 	if (t.Status.HasRewrite || t.Status.Compaction.Moving) && !t.Config.CompactsInRedis() {
 		if err := r.leases.ensure(ctx); err != nil {
 			return false, err
@@ -87,6 +99,9 @@ func (r *retention) step(ctx context.Context, t *tick.Target) (more bool, err er
 		z.sealed = nil // these sizes were measured during the move
 		return true, r.redis.DropRewrite(ctx, t.Keys, t.Claim())
 	}
+
+	// Free what is already expendable before deciding what else must go, because the size limits must see the sizes
+	// that remain. Whole segments come first: dropping one is a single command, while a trim takes many.
 	if err := r.measureForLocalRetention(ctx, t, z); err != nil {
 		return false, err
 	}
@@ -108,6 +123,9 @@ func (r *retention) step(ctx context.Context, t *tick.Target) (more bool, err er
 			return more, err
 		}
 	}
+
+	// Raise the log start if retention requires it. The next step then frees the records below it. If it stays, all that
+	// can be left to do is to seal the open segment.
 	start, err := r.retainedStart(ctx, t, z)
 	if err != nil {
 		return false, err
@@ -227,12 +245,15 @@ func (r *retention) startByTime(ctx context.Context, t *tick.Target, z *size, cu
 	if straddling < 0 {
 		return max(start, int64(id.Seq)), nil
 	}
+
+	// If the first record to keep is also the first that the sealed segment still has, nothing has expired. The offsets
+	// before it were removed by compaction, and moving the log start over them would reset a consumer positioned there.
 	first, found, err := r.redis.Seek(ctx, streamOf(t, straddling), start)
 	if err != nil {
 		return 0, err
 	}
 	z.firstRetained = id
-	if found && first.Seq >= id.Seq { // earlier records were compacted: keep the log start
+	if found && first.Seq >= id.Seq {
 		z.firstRetained.Seq = uint64(start)
 	}
 	return max(start, int64(z.firstRetained.Seq)), nil

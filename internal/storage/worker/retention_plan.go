@@ -72,7 +72,9 @@ func segmentBytes(t *tick.Target) int64 {
 }
 
 // droppable lists the oldest sealed segments that lie below the log start, or that are copied and past local retention.
-// Segments with copied references are always listed, since they keep L0 objects from being collected.
+// Two kinds of copied segment do not wait for local retention: those with references, which keep the L0 objects of all
+// topics from being collected, and those with records that were deleted from the table. The list ends at the first
+// segment that must stay, because Redis always holds an unbroken suffix of the log.
 func droppable(t *tick.Target, z *size) []redisstream.Segment {
 	list := t.Status.Segments
 	rest := z.total()
@@ -96,9 +98,13 @@ func droppable(t *tick.Target, z *size) []redisstream.Segment {
 // segments. A local limit that equals the log's own is ignored, since raising the log start drops the segment then.
 func localRetentionExpired(t *tick.Target, seg redisstream.Segment, rest int64) bool {
 	c := t.Config
+
+	// Verified means that a copy round has read the commit back from the store, and compared it with this log.
 	if !c.RemoteStorage || !t.Verified || seg.Last >= t.Status.TieredEnd {
 		return false
 	}
+
+	// As in Kafka, a segment leaves by size only if the later ones still reach the limit.
 	ms, bytes := c.LocalRetentionMs, c.LocalRetentionBytes
 	old := ms >= 0 && t.Status.Now > seg.LastMs+uint64(ms)
 	oversize := bytes >= 0 && rest >= bytes

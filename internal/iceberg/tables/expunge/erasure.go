@@ -91,7 +91,8 @@ func copiedSinceEngine(s *tables.State) bool {
 	return false
 }
 
-// Steps are the changes that an erasure makes to a table. Any process may call Request and Close; the rest is for the storage worker.
+// Steps are the changes that an erasure makes to a table. Any process may call Request and Close; the rest is for the
+// storage worker.
 type Steps struct{ Table *tables.Table }
 
 // Request asks for an erasure, and returns it. It joins a running one with the same grace, unless an engine has
@@ -104,6 +105,8 @@ func (x Steps) Request(
 			return errNoCleanup
 		}
 
+		// If no engine has committed since the previous request, both are for the same deleted rows. Otherwise the stages
+		// must begin again, since those that are done have not seen the newer deletions.
 		previous := ErasureOf(s)
 		same := previous.Stage != "" && !s.MayHaveChangedSince(previous.Sequence)
 		if same && previous.Running() && previous.GraceMs == grace.Milliseconds() {
@@ -115,6 +118,9 @@ func (x Steps) Request(
 			RequestedMs: max(now.UnixMilli(), previous.RequestedMs+1), GraceMs: grace.Milliseconds(),
 			Sequence: s.Metadata().LastSequenceNumber(), Stage: StageRequested, Removals: removals(s, logEnds),
 		}
+
+		// A repeated request keeps the first one's times. The command needs them to tell which old object versions in a
+		// bucket may hold the rows, and the repetition must not make those look clean.
 		if same {
 			e.FirstCut = previous.FirstCut
 		}

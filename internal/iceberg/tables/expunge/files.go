@@ -54,7 +54,9 @@ func (x Steps) RewriteFiles(ctx context.Context, fence int64, e *Erasure, r merg
 // CutHistory commits a snapshot with new manifests, and expires all earlier ones but those of tags and branches. It
 // sets the erasure's CutMs, CutVersion and Refs.
 func (x Steps) CutHistory(ctx context.Context, fence int64, e *Erasure) error {
-	if !wait.Sleep(ctx, storeClockStep) { // so that the rewrites' manifests count as older
+	// DeleteFiles will delete the unreferenced objects that are older than the new snapshot, by the store's clock. That
+	// clock may count whole seconds, so wait until the manifests of the last rewrite are certain to be older.
+	if !wait.Sleep(ctx, storeClockStep) {
 		return ctx.Err()
 	}
 

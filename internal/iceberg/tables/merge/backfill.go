@@ -24,6 +24,8 @@ func evolveColumns(
 		return nil, err
 	}
 
+	// A pending column takes its field's name only when no file lacks it. Any earlier, and the rows that await the
+	// backfill would turn null. The old column stays in the schema, retired, until no file has it.
 	columns := set.Columns()
 	untypedUntil := base.UntypedUntil()
 	lacking := func(f *manifest.File) bool { return f.NeedsBackfill(columns, untypedUntil) }

@@ -10,8 +10,12 @@ import (
 )
 
 // A clustered partition is a sequence of spans. A span is a range of offsets whose rows are divided among files by the
-// value of one column. Each of these files is a run: it holds one range of values, in offset order. This file decides
-// which files become spans. See docs/adr/clustering.md.
+// value of one column. Each of these files is a run: it holds one range of values, in offset order. A query for one
+// value then opens one run of each span, and a consumer can still seek an offset.
+//
+// This file decides which loose files, those outside any span, become spans. A span is never merged with another, so a
+// row is clustered once. Hence the trade-off: a late span leaves new rows unclustered for longer, and an early one is
+// small for good. See docs/adr/clustering.md.
 
 // ClusterRules determines how merges cluster a table.
 type ClusterRules struct {
@@ -106,6 +110,8 @@ func (c *clusterPlanner) planLoose(files []manifest.File, closed bool) {
 			g.Add(f)
 			left -= f.Bytes
 		}
+
+		// A span ends at the target size, unless the files after it would be too few for a span of their own.
 		strandsRest := left > 0 && left < c.minSpanBytes()
 		if g.Bytes >= max(c.TargetBytes, c.minSpanBytes()) && !strandsRest {
 			c.groups = append(c.groups, g)
@@ -135,13 +141,16 @@ func (c *clusterPlanner) maySplit(files []manifest.File) bool {
 	})
 }
 
-// due reports whether a partition's newest files become a span although they are below the target size. They must be
-// large against the spans of the last day, so a steady partition gets one span a day.
+// due reports whether a partition's newest files become a span although they are below the target size.
 func (c *clusterPlanner) due(files []manifest.File) bool {
 	if manifest.MaxOverlapping(files) > 1 || slices.ContainsFunc(files, manifest.File.IsRun) {
 		return true // they need rewriting anyway
 	}
 
+	// After a bulk load, users expect clustered rows at once, so a pause in the appends makes the files due. While
+	// appends go on, a span must have twice the bytes of all spans of the last day. The spans of a new topic thus grow
+	// geometrically, until a steady partition gets one span a day. A pause needs only a quarter of those bytes, which
+	// still keeps a partition with many pauses from getting many tiny spans.
 	all := manifest.Extent(files)
 	now := c.Cluster.NowMs
 	paused := c.Cluster.CaughtUp[c.partition] && all.MaxAppendMs <= now-pauseMs

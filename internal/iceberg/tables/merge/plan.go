@@ -9,7 +9,8 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/rewrite"
 )
 
-// planStep returns the groups for one commit. dueFiles counts the files of the whole plan, without its backlog.
+// planStep returns the groups for one commit, most urgent first. dueFiles counts the files of the whole plan without its
+// backlog, which tells the caller whether another step should follow at once.
 func planStep(s *tables.State, files *manifest.Files, r *planner) (groups []rewrite.Group, dueFiles int) {
 	var backlog []rewrite.Group
 	if r.Erasing {
@@ -26,6 +27,8 @@ func planStep(s *tables.State, files *manifest.Files, r *planner) (groups []rewr
 		dueFiles += len(g.Files)
 	}
 
+	// A step is bounded, because retention cannot run meanwhile and a conflict discards all of its work. It takes the
+	// first group whatever its size, or a large group would never be rewritten.
 	groups = append(groups, backlog...)
 	read := int64(0)
 	count := 0
@@ -40,11 +43,11 @@ func planStep(s *tables.State, files *manifest.Files, r *planner) (groups []rewr
 	return groups, dueFiles
 }
 
-// planMerge returns the groups that are worth rewriting: adjacent small files that add up to the target size, many
-// small files of one size class, the newest files of a light partition, files from which engines deleted rows, files
-// whose offset ranges overlap (as an engine's rewrite may leave them), and files that are outdated or need a backfill.
+// planMerge returns the trims of all partitions, followed by their other groups. See the package comment.
 func planMerge(files *manifest.Files, r *planner) (groups []rewrite.Group) {
-	var trims []rewrite.Group // first, because they have a deadline
+	// Trims come first, because they have a deadline. An expired row that is still in its file after upkeep's
+	// expiryGrace gets a position delete, which some engines cannot read.
+	var trims []rewrite.Group
 	for _, p := range slices.Sorted(maps.Keys(files.Data)) {
 		trim := planTrim(p, files.Data[p], r)
 		if len(trim.Files) > 0 {
@@ -64,7 +67,8 @@ func planMerge(files *manifest.Files, r *planner) (groups []rewrite.Group) {
 	return append(trims, groups...)
 }
 
-// planEach is rewrite.GroupsWith for a table that may be clustered. A span of runs stays one.
+// planEach returns a group for each needed file, together with the files that overlap it. If these are the runs of a
+// clustered span (see clusters.go), they are written as runs again, so that the rewrite does not undo the clustering.
 func planEach(files *manifest.Files, r *planner, needed func(manifest.File) bool) []rewrite.Group {
 	groups := rewrite.GroupsWith(files, needed)
 	for i := range groups {
@@ -75,8 +79,9 @@ func planEach(files *manifest.Files, r *planner, needed func(manifest.File) bool
 	return groups
 }
 
-// planTrim groups the files that begin below the log start with those that overlap them. It takes no other neighbours,
-// which would be rewritten again with every later trim.
+// planTrim groups a partition's files that begin below the table's start with those that overlap them. The rewrite
+// leaves out the rows below the start. It takes no other neighbours, since the start keeps moving, and they would be
+// rewritten again with every later trim.
 func planTrim(p int32, data []manifest.File, r *planner) (g rewrite.Group) {
 	if !r.Trim[p] {
 		return g
@@ -97,39 +102,50 @@ func planTrim(p int32, data []manifest.File, r *planner) (g rewrite.Group) {
 	return g
 }
 
-// needsRepair reports whether a file is rewritten at once. To be refilled, an engine's file waits for a merge that is
-// due. Rewriting it at once would make the engine's next statement fail.
+// needsRepair reports whether a file gives wrong query results, and is therefore rewritten without waiting for a merge
+// to be due. An engine's file that only needs a Reconversion does wait: the engine may still be working on the table,
+// and its next statement would fail if the file were replaced.
 func (r *planner) needsRepair(f *manifest.File) bool {
 	reconverts := f.Own() && r.reconversion.Needs(f)
 	return f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil) || reconverts
 }
 
-// planPartition is planMerge for some adjacent files of one partition, without trims and clustering.
+// planPartition chooses among adjacent files of one partition, without trims and clustering. It walks them in offset
+// order and collects a candidate group, until the next file cannot join. It then decides whether the candidate is worth
+// its rewrite, and begins the next one.
 func planPartition(p int32, data []manifest.File, all *manifest.Files, r *planner) (groups []rewrite.Group) {
 	g := rewrite.Group{Partition: p}
-	must := false   // g has overlapping files, runs, deletes of engines or files to refill
+	untidy := false // g is rewritten at the next due merge, whatever its size
 	repair := false // g gives wrong query results
 	end := int64(-1)
 
 	flush := func() {
 		light := r.lightTail(g.Files)
-		if !must && !repair && g.Bytes < r.TargetBytes {
+
+		// For their size alone, files are merged in two cases. Either they fill a file of the target size, which is
+		// never merged again. Or there are MinFiles of similar size, so that the rewrite removes many files for each
+		// byte that it writes.
+		if !untidy && !repair && g.Bytes < r.TargetBytes {
 			skipLargerClasses(&g)
 		}
 		large := len(g.Files) >= 2 && g.Bytes >= r.TargetBytes
 		many := len(g.Files) >= max(2, r.MinFiles)
-		worthwhile := !r.RepairOnly && (must || large || many)
+		worthwhile := !r.RepairOnly && (untidy || large || many)
 
-		if repair || worthwhile {
+		// Light partitions and crowded tables do not wait for a due merge, because each copy adds a file to them. An
+		// untidy group does wait, since an engine may still be changing its files.
+		switch {
+		case repair || worthwhile:
 			groups = append(groups, g)
-		} else if len(light) > 0 && !must {
+		case untidy:
+		case len(light) > 0:
 			groups = append(groups, rewrite.GroupOf(light))
-		} else if r.Crowded && many && !must {
+		case r.Crowded && many:
 			groups = append(groups, g)
 		}
 
 		g = rewrite.Group{Partition: p}
-		must, repair = false, false
+		untidy, repair = false, false
 	}
 
 	for _, f := range data {
@@ -137,6 +153,10 @@ func planPartition(p int32, data []manifest.File, all *manifest.Files, r *planne
 			flush()
 			continue
 		}
+
+		// A file begins a new candidate if it is large enough already, if it must stay apart from the earlier files,
+		// or if those are enough for one rewrite. An overlapping file always joins, because the new file would
+		// otherwise overlap it too.
 		overlaps := len(g.Files) > 0 && f.First <= end
 		deleted := all.DeletedByEngine(&f)
 		finished := !r.small(&f) && !deleted
@@ -147,8 +167,10 @@ func planPartition(p int32, data []manifest.File, all *manifest.Files, r *planne
 			flush()
 		}
 
+		// Overlaps come from an engine's rewrite, and runs from a clustering that has been turned off. Both make a
+		// consumer read several files at once, and position deletes slow down every query.
 		g.Add(f)
-		must = must || overlaps || deleted || r.reconversion.Needs(&f) || f.IsRun()
+		untidy = untidy || overlaps || deleted || r.reconversion.Needs(&f) || f.IsRun()
 		repair = repair || r.needsRepair(&f)
 		end = max(end, f.Last)
 	}
@@ -160,8 +182,11 @@ func planPartition(p int32, data []manifest.File, all *manifest.Files, r *planne
 // classRatio: a file is in a larger size class than its group if it has more than four times their mean size.
 const classRatio = 4
 
-// skipLargerClasses leaves out the results of earlier merges until enough of their size have gathered. A row is then
+// skipLargerClasses removes a group's oldest files while they are far larger than its mean. Those are the results of
+// earlier merges, and wait until MinFiles of their own size have gathered. As in size-tiered compaction, a row is then
 // rewritten a logarithmic number of times, and not with every few new files.
+//
+// For example, of one 16 MB file and sixteen 1 MB files, only the sixteen are merged.
 func skipLargerClasses(g *rewrite.Group) {
 	for len(g.Files) > 0 && g.Files[0].Bytes*int64(len(g.Files)) > classRatio*g.Bytes {
 		g.Bytes -= g.Files[0].Bytes

@@ -10,8 +10,9 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-// Reconversion selects the files that have the table's columns, but whose cells would be better if they were derived again.
-// The zero value selects none.
+// Reconversion selects the files whose raw values should be converted into typed columns again. Unlike a file that needs
+// a backfill, such a file has all columns. But some of its cells are null or outdated, for example because the records'
+// schema was registered only after their copy. The zero value selects none.
 type Reconversion struct {
 	outdated   bool                  // korvet's files without a tally, or from before typedcolumns.SchemaRevision
 	engines    bool                  // engines' files, which may have copied the nulls of a missing schema

@@ -19,8 +19,10 @@ func Bloated(files *manifest.Files, targetBytes int64) bool {
 	return 5*dead > 2*total && dead > targetBytes/8
 }
 
-// planWithSparse is planMerge for a table that may be compacted. Sparse files come first and are merged only with each
-// other, since their neighbours may be far larger.
+// planWithSparse is planMerge for a table that may be compacted. There, each update leaves a dead row: one that a
+// position delete hides. A file with many of them is sparse (see manifest.Sparse). Sparse files come first, because
+// dead rows gather as fast as updates arrive. They are merged only with each other, since their neighbours may be far
+// larger.
 func planWithSparse(files *manifest.Files, r *planner) (groups []rewrite.Group) {
 	if !r.Sparse {
 		return planMerge(files, r)

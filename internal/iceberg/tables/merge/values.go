@@ -6,15 +6,16 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 )
 
-// valueStage is how far files are on the way to losing their values. Merges keep the stages apart. A file that went on
-// taking new rows would never leave the log, and a settled one would be rewritten with each file that follows it.
+// valueStage matters in a table that drops the raw values of its history. A file may lose them only once all of its rows
+// are below the log start, where no consumer reads them. Merges keep files of different stages apart. A file that went
+// on taking new rows would never leave the log, and a settled one would be rewritten with each file that follows it.
 type valueStage int
 
 const (
-	inLog valueStage = iota // also any file of a table that keeps its values
-	leavingLog
-	awaitingDrop
-	valuesSettled
+	inLog         valueStage = iota // wholly at or above the log start; also any file of a table that keeps its values
+	leavingLog                      // has rows on both sides of the log start
+	awaitingDrop                    // wholly below it, and not yet rewritten without its values
+	valuesSettled                   // has lost the values that it can do without
 )
 
 // stageOf returns the stage of some files of one partition.

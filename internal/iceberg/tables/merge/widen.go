@@ -15,6 +15,16 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
+// A column that must become wider, such as a long that meets 19.99, is replaced by a pending column, which is filled
+// from the raw values. Package typedcolumns chooses the type. There are two ways to fill the column:
+//
+//   - A small table is rewritten whole by Widen, before the append that needs the column. One commit takes it from the
+//     old type to the new. This is the common case, since most types settle with the first records.
+//   - In a large table that would hold up copying for too long. The append goes ahead with both columns, Run backfills
+//     the old files in steps, and evolveColumns gives the pending column its name after the last one.
+//
+// Widen is only a shortcut. If anything stands in its way, it changes nothing and leaves the work to Run.
+
 const (
 	// widenTimeout limits the widening of a small table, because copying waits for it.
 	widenTimeout = 5 * time.Second
@@ -92,7 +102,9 @@ func Widen(
 		groups = append(groups, rewrite.Group{Partition: p, Files: list})
 		change.sources = append(change.sources, list...)
 	}
-	// This commit removes the replaced columns, which rows without a value still need.
+
+	// This commit removes the replaced columns from the schema. A row that has lost its raw value cannot be converted
+	// again, and still needs its old cell.
 	if !small(groups) || files.Any(base.MayLackValues) {
 		return nil, nil, nil
 	}
@@ -105,6 +117,8 @@ func Widen(
 		return nil, nil, nil
 	}
 
+	// The commit has only the table's own files. The caller appends the incoming ones afterwards, in a pure append,
+	// which incremental readers do not skip.
 	replacements := written[:len(incoming)]
 	for i, a := range incoming {
 		replacements[i].End = a.End

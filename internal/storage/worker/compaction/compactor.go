@@ -1,5 +1,26 @@
-// Package compaction implements log compaction. It keeps the newest record of each key at its offset, removes the
-// others and frees their memory.
+// Package compaction implements log compaction in Redis, for topics without a table. It keeps the newest record of each
+// key at its offset, removes the others and frees their memory. Package iceberg/tables/compact does that for tiered
+// topics, whose records are not compacted in Redis.
+//
+// # When a pass runs
+//
+// As in Kafka, a log has a clean part, which a pass has been through, and a dirty part after it. A pass reads both, so
+// it waits until it is likely to remove a good share of what it reads. It is due if
+//
+//   - the dirty records exceed min.cleanable.dirty.ratio of all,
+//   - the oldest dirty record is older than max.compaction.lag.ms,
+//   - the newest tombstone has been clean for delete.retention.ms, or
+//   - producers are waiting for memory, and anything is dirty (see throttledRatio).
+//
+// # What it leaves alone
+//
+// Unlike Kafka's cleaner, a pass also compacts the open segment, because memory is scarcer than a disk. It stops before
+// the records within min.compaction.lag.ms, the first open transaction, and the newest append.
+//
+// # How memory is freed
+//
+// XDEL frees a stream's node only when its last entry goes, so removing records frees little. A stream that has become
+// sparse is therefore copied after the pass, and the copy replaces it: see package rewrite.
 package compaction
 
 import (

@@ -55,6 +55,8 @@ func (p *pass) plan(ctx context.Context) (due bool, err error) {
 	p.densities = map[int64]redisstream.Density{}
 	p.to, p.toMs = s.firstDirty, s.cleanBeforeMs
 	if s.mayBeDue() {
+		// Find how far a pass could go. A record of an open transaction must not supersede any, because it may yet be
+		// aborted.
 		to, _, err := p.firstDirtySince(ctx, s.cutoff)
 		if err != nil {
 			return false, err
@@ -62,6 +64,9 @@ func (p *pass) plan(ctx context.Context) (due bool, err error) {
 		stable, _ := p.status.LastStable()
 		p.unstable = stable < to
 		to = min(to, stable)
+
+		// mayBeDue has counted all dirty records, and guessed the age of the oldest. Only those below to count, and
+		// Redis is asked for the true age only if the ratio does not decide.
 		p.dirty = s.dirtyEnough(to)
 		if !p.dirty && to > s.firstDirty {
 			_, ms, err := p.firstDirtySince(ctx, s.cleanBeforeMs)
@@ -70,6 +75,7 @@ func (p *pass) plan(ctx context.Context) (due bool, err error) {
 			}
 			p.dirty = s.overdue(ms)
 		}
+
 		if p.dirty {
 			p.to = to
 		}
@@ -108,6 +114,9 @@ func (p *pass) run(ctx context.Context) error {
 	if err := p.mapKeys(ctx); err != nil {
 		return err
 	}
+
+	// A tombstone's delete.retention.ms counts from the pass that first finds it, so that a slow consumer which has read
+	// an older value still sees the deletion. Each pass therefore adds one range of offsets with its own time.
 	p.largest = redisstream.TimestampOffset{Known: true, Offset: -1}
 	p.awaitingMarker = map[int64]bool{}
 	p.firstAbort = p.to
@@ -115,6 +124,7 @@ func (p *pass) run(ctx context.Context) error {
 	for i := range p.tombstones {
 		p.tombstones[i].Count = 0
 	}
+
 	for next := p.state.start; ; {
 		stream := p.streamAt(next) // by offset, since a sweep may renumber the streams
 		if stream.base >= p.to {
@@ -128,6 +138,7 @@ func (p *pass) run(ctx context.Context) error {
 		}
 		next = stream.last + 1
 	}
+
 	now := p.state.now + uint64(max(0, p.now().Sub(p.began))/time.Millisecond)
 	p.tombstones[len(p.tombstones)-1].FoundMs = now
 	checkpoint := redisstream.CompactionState{

@@ -82,7 +82,8 @@ func (s *state) overdue(ms uint64) bool {
 	return s.now > ms && s.now-ms > uint64(s.cfg.MaxCompactionLagMs)
 }
 
-// expired reports whether consumers have had delete.retention.ms to read tombstones that became clean at ms.
+// expired reports whether consumers have had delete.retention.ms to read tombstones that became clean at ms. If the topic
+// was once tiered, its tombstones stay: its table may still have the deleted keys, which would otherwise come back.
 func (s *state) expired(ms uint64) bool {
 	return !s.hasTable && s.now > ms && s.now-ms > uint64(s.cfg.DeleteRetentionMs)
 }

@@ -58,10 +58,15 @@ func uncopied(t *tick.Target, end int64) []redisstream.Segment {
 func planCopy(t *tick.Target, end, openBytes int64) (p copyPlan, due bool) {
 	p.from = max(end, t.Status.LogStart)
 	list := uncopied(t, end)
+
+	// behind is the size of all records that are newer than the segment under consideration.
 	behind := openBytes
 	for _, seg := range list {
 		behind += max(0, seg.Bytes)
 	}
+
+	// The table's progress is one offset for each partition, so no segment can be left out. The plan ends at the first
+	// one that must wait, and a segment with references takes all earlier ones with it.
 	forced := len(tick.ThroughReferences(list))
 	for i, seg := range list {
 		behind -= max(0, seg.Bytes)

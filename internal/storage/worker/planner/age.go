@@ -18,7 +18,8 @@ func LagInterval(c *topicconfig.Effective, tickInterval time.Duration) (interval
 }
 
 // lagDue reports whether the open segment must be sealed at a time for its first record to reach the table within the
-// target lag. Waiting for the next check must leave half an interval for the copy.
+// target lag. The segment may stay open only if the next check, one interval from now, would still leave half an
+// interval for the copy.
 func (p Partition) lagDue(nowMs uint64, tickInterval time.Duration) bool {
 	interval, ok := LagInterval(p.Config, tickInterval)
 	age := int64(nowMs) - int64(p.Status.First.Ms)

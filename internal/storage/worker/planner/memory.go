@@ -93,6 +93,8 @@ func (p Partition) hasCopiedHead() bool {
 func (in *Input) largestOpen() []int {
 	var candidates []int
 	var open int64
+
+	// The memory available to tiered topics is this worker's part of what is free, and all that they hold now.
 	available := in.ownPart(in.Memory.Ceiling() - in.Memory.Used)
 	for i, p := range in.Partitions {
 		if p.Config.RemoteCopyDisable {
@@ -104,7 +106,9 @@ func (in *Input) largestOpen() []int {
 			candidates = append(candidates, i)
 		}
 	}
-	// The tiered bytes may be pinned, by a transaction or a failing table, and never become available.
+
+	// If Redis is full, what the topics hold has not become available: an open transaction or a failing table may pin
+	// it. Anything that is worth a commit is then sealed.
 	if in.Memory.Full() {
 		available = 0
 	}

@@ -1,6 +1,12 @@
 // Package planner decides which open segments the storage worker seals, and which copied ones leave Redis ahead of
-// their local retention. It is a pure function: it sends no commands and reads no clock. docs/adr/memory-pressure.md
-// gives the reasons.
+// their local retention. It is a pure function: it sends no commands and reads no clock. See docs/adr/memory-pressure.md.
+//
+// Only sealed segments are copied, so sealing decides when records reach the table. It is a trade-off: each seal leads
+// to a commit and a data file, and an early one makes that file small. A segment therefore stays open until there is a
+// Reason: Redis needs its memory, it has reached a limit, or its records are due in the table.
+//
+// Under memory pressure, the oldest copied segments are dropped, since consumers are least likely to want them. The
+// largest open segments are sealed, since they free the most memory for each file.
 package planner
 
 import (
@@ -104,6 +110,8 @@ func Make(in Input) Plan {
 			reasons[i] = cmp.Or(reasons[i], reason)
 		}
 	}
+
+	// Drops free memory now. Seals free it only in a later plan, after their segments have been copied.
 	if in.considers(MemoryPressure) && in.Memory.Limit > 0 {
 		plan.Drops = in.dropsAboveHighWater()
 		plan.Backlog = in.anyAwaitsCopy()
@@ -116,6 +124,7 @@ func Make(in Input) Plan {
 	if in.considers(References) {
 		seal(References, in.dueReferences()...)
 	}
+
 	lagging := in.laggingTopics()
 	for i, p := range in.Partitions {
 		if in.considers(SegmentLimit) && p.atSegmentLimit(p.Status.Now) {

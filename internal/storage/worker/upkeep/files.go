@@ -97,10 +97,13 @@ func (m *Maintainer) maintainFiles(
 	settings.Merge.Reviews = job.allCopied(s)
 	settings.Merge.DropValues = m.dropsValues(s, job.Topic)
 	settings.Merge.Cluster = clusterRules(job, s, settings)
-	if c := &job.Topic.Config; c.Delete && c.RetentionBytes >= 0 { // retention removes whole files
+
+	// retention.bytes removes only whole files, so a partition exceeds that limit by up to one file.
+	if c := &job.Topic.Config; c.Delete && c.RetentionBytes >= 0 {
 		limit := max(c.RetentionBytes/filesPerRetention, minTargetBytes)
 		settings.Merge.TargetBytes = min(settings.Merge.TargetBytes, limit)
 	}
+
 	if erasure := expunge.ErasureOf(s); erasure.Running() && m.Erase != nil {
 		if err := m.reportStep(ctx, job, &topic.erasureFailed, "erase", m.Erase(ctx, job, settings)); err != nil {
 			return "erase", err
@@ -126,6 +129,7 @@ func (m *Maintainer) maintainFiles(
 			return "table", err
 		}
 	}
+
 	if settings.NoDelete || m.now().Sub(topic.stableSince) < stableFor {
 		return "", nil
 	}
@@ -159,15 +163,21 @@ func followTopic(
 	return evolve.Follow(ctx, table, s, settings)
 }
 
-// merge rewrites a bounded number of files: on every tick those that give wrong query results, and small files when a
-// merge is due.
+// merge decides which kinds of rewrite may run now, and runs one bounded step of them. Package merge chooses the files.
+//
+// It is called at every tick, and then always repairs the files that give wrong query results. All else waits until a
+// merge is due, every mergeEvery, so that small files can gather and engines have time to commit in between. Light
+// partitions, crowded tables, sparse files and trims do not wait.
 func (m *Maintainer) merge(
 	ctx context.Context, table *tables.Table, s *tables.State, job *Job, settings Settings, topic *topicState,
 ) error {
 	if m.now().Before(topic.nextRepair) {
 		return nil
 	}
-	noMerge := settings.NoMerge || settings.DiskLow // a merge needs room and frees none
+
+	// Three things stop the optional rewrites: the operator's setting, a disk that is running full (a merge needs room,
+	// and its old files are deleted only later), and a pause that lets an engine get its own commit through.
+	noMerge := settings.NoMerge || settings.DiskLow
 	paused := s.MergesPaused(m.Now()) && !settings.DiskLow
 	noMerge = noMerge || paused
 	due := !noMerge && !m.now().Before(topic.nextMerge)
@@ -177,6 +187,8 @@ func (m *Maintainer) merge(
 	settings.Merge.Skip = topic.unreadable
 	settings.Merge.Trim = topic.trims.due
 	settings.Merge.RewriteUntil = merge.RewriteUntil(s)
+
+	// Trims and sparse files are rewritten even on a full disk, because only that frees their space in the end.
 	if paused || settings.DiskLow {
 		settings.Merge.RewriteUntil = 0
 		settings.Merge.DropValues = false
@@ -195,7 +207,7 @@ func (m *Maintainer) merge(
 		topic.nextReread = m.now().Add(rereadEvery)
 		return err
 	}
-	if err = ignoreConflict(err); err != nil {
+	if err = ignoreConflict(err); err != nil { // A failing rewrite is expensive, so it is not repeated at every tick.
 		topic.nextRepair = m.now().Add(mergeEvery)
 		if m.Settings().DiskLow {
 			topic.nextRepair = m.now().Add(lowDiskRetry)

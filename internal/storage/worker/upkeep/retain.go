@@ -13,6 +13,11 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
 )
 
+// Retention has two halves. The worker's tick applies it to the records in Redis (see its retention.go), and this file
+// to the older ones that only the table holds. Both raise the same log start in Redis. That alone hides records from
+// consumers, and files are dropped or trimmed afterwards. Time is that of the append, so a producer's wrong timestamp
+// cannot make records expire early or stay for ever.
+
 // retain raises each partition's log start as far as retention applies to records that only the table holds, and
 // restores a log start that Redis has lost from the table. It then drops the files that lie wholly below the table's
 // starts.
@@ -128,9 +133,10 @@ func (m *Maintainer) retentionStart(
 		files = manifest.Extents(files) // the runs of a span expire together
 	}
 
+	// As in Kafka, whichever of the two limits removes more applies.
 	start := max(status.LogStart, p.startByBytes(files, s.Ends[p.Ref.Partition]))
 	switch cutoff, ok := p.Cutoff(); {
-	case !ok || status.LogStart >= status.LocalStart:
+	case !ok || status.LogStart >= status.LocalStart: // no retention.ms, or no record of the log is only in the table
 	case s.Compacted() || p.Config.Compact:
 		startByTime, err := m.compactedStartByTime(ctx, table, s, p, files, int64(cutoff))
 		if err != nil {
@@ -146,6 +152,9 @@ func (m *Maintainer) retentionStart(
 			// A table that ends earlier has lost records. They have not expired, and a repair may recover them.
 			startByTime = min(status.LocalStart, s.Ends[p.Ref.Partition])
 		}
+
+		// The start stops after the last expired row, and not before the first row to keep: see afterRows. Only if all
+		// rows have expired, and no transaction can have left offsets without rows, does it go on to the table's end.
 		allExpired := !found && len(files) > 0
 		if s.Transactional() || !allExpired {
 			startByTime = min(startByTime, afterRows(files, startByTime))

@@ -10,8 +10,14 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/trim"
 )
 
-// A file with rows on both sides of the table's start cannot be dropped. Position deletes remove those rows at once, and a
-// rewrite follows when its cost is justified. See docs/adr/deleted-records.md.
+// A file with rows on both sides of the table's start cannot be dropped, and is trimmed instead. There are two means:
+//
+//   - Position deletes hide the rows at once and cheaply, but some engines cannot read a table that has any.
+//   - A rewrite leaves the rows out, but writes all the others again, and the start moves at every tick.
+//
+// Rows that have merely expired wait for a rewrite, which comes every rewriteEvery, so queries may see them for that
+// long. Rows that a user has deleted, or that a rewrite has not reached within expiryGrace, get position deletes.
+// See docs/adr/deleted-records.md.
 const (
 	// rewriteEvery is how often a partition's file may be rewritten although most of its rows stay.
 	rewriteEvery = 30 * time.Minute
@@ -105,7 +111,9 @@ func (m *Maintainer) planTrims(
 				hasDeletes = hasDeletes || !wait || from > f.First
 			}
 
-			mostlyGone := start-all.First > all.Last-start // such rewrites add up to one more write of each row
+			// A rewrite need not wait for its turn if it at least halves the file, since all such rewrites together
+			// write each row only once more. Nor need it if it rids a tiny file of its position deletes.
+			mostlyGone := start-all.First > all.Last-start
 			cheap := all.Bytes <= small && hasDeletes
 			if mostlyGone || cheap || m.now().Sub(t.rewritten[all.Partition]) >= rewriteEvery {
 				t.due[all.Partition] = true

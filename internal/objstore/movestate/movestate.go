@@ -66,6 +66,19 @@ func PathOf(folder string) string {
 	return folder[:max(0, strings.LastIndexByte(strings.TrimSuffix(folder, "/"), '/'))]
 }
 
+// AnyObject returns the location of an object in the place, or "" if it is empty.
+func (p Place) AnyObject(ctx context.Context) (location string, _ error) {
+	errFound := errors.New("found")
+	err := p.Store.List(ctx, p.Folder, func(o objstore.Object) error {
+		location = o.Location
+		return errFound
+	})
+	if location != "" {
+		return location, nil
+	}
+	return "", err
+}
+
 // Read returns the move that has taken a step here, or nil.
 func (p Place) Read(ctx context.Context, step Step) (*Move, error) {
 	data, err := p.Store.Read(ctx, p.Folder+string(step))

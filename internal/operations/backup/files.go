@@ -17,24 +17,25 @@ import (
 
 // fileCopier brings the files of a remote tier into a repository, in several passes.
 type fileCopier struct {
-	source    movestate.Place // zero without a remote tier
-	inventory *tiermove.Inventory
-	writer    *repository.Writer
-	progress  *tiermove.Progress
-	gone      map[string]bool // the files that an earlier pass could not read
+	source   movestate.Place // zero without a remote tier
+	planner  *tiermove.Planner
+	writer   *repository.Writer
+	progress *tiermove.Progress
+	gone     map[string]bool // the files that an earlier pass could not read
 	// lostHistory is a file of an earlier snapshot that the last pass lacked, or "".
 	lostHistory string
 }
 
 func newFileCopier(source movestate.Place, w *repository.Writer, p *tiermove.Progress) *fileCopier {
-	return &fileCopier{source: source, inventory: tiermove.NewInventory(source), writer: w, progress: p, gone: map[string]bool{}}
+	planner := tiermove.NewPlanner(source, source.Folder)
+	return &fileCopier{source: source, planner: planner, writer: w, progress: p, gone: map[string]bool{}}
 }
 
 func (c *fileCopier) list(ctx context.Context) ([]tiermove.File, error) {
 	if c.source.Store == nil {
 		return nil, nil
 	}
-	files, err := c.inventory.List(ctx)
+	files, err := c.planner.List(ctx)
 	return slices.DeleteFunc(files, isLeftOut), err
 }
 
@@ -44,7 +45,7 @@ func (c *fileCopier) listSince(
 	if c.source.Store == nil {
 		return nil, nil, nil
 	}
-	files, versions, err := c.inventory.ListSince(ctx, since)
+	files, versions, err := c.planner.ListSince(ctx, since)
 	return slices.DeleteFunc(files, isLeftOut), versions, err
 }
 

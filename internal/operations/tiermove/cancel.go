@@ -53,18 +53,9 @@ func (m *Mover) reopenSource(ctx context.Context) error {
 	return m.Source.Remove(ctx, movestate.Closed)
 }
 
-// deleteCopy empties the target. Its step Arriving goes last, since that keeps brokers from using the rest.
 func (m *Mover) deleteCopy(ctx context.Context) error {
 	if err := m.checkOwner(ctx); err != nil {
 		return err
 	}
-	present, err := list(ctx, m.Target)
-	if err != nil {
-		return err
-	}
-
-	if err := prune(ctx, m.Target, present, &plan{}); err != nil {
-		return err
-	}
-	return m.Target.Store.Clear(ctx, m.Target.Folder)
+	return DeleteCopy(ctx, m.Target)
 }

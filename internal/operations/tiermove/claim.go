@@ -3,7 +3,6 @@ package tiermove
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -31,8 +30,10 @@ func (m *Mover) begin(ctx context.Context) (err error) {
 		return err
 	}
 
-	m.planner = newPlanner(m.Source, m.Target.Folder)
-	m.copier = &copier{source: m.Source, target: m.Target, progress: &m.Progress, checkRun: m.checkRun}
+	m.planner = NewPlanner(m.Source, m.Target.Folder)
+	m.copier = &Copier{
+		Source: m.Source, Target: m.Target, Progress: &m.Progress, CheckRun: m.checkRun, CheckOwner: m.checkOwner,
+	}
 	if err := m.takeOver(ctx); err != nil || hasCopy {
 		return err
 	}
@@ -56,7 +57,7 @@ func (m *Mover) newMove(ctx context.Context) (*movestate.Move, error) {
 		return nil, fmt.Errorf("%s and %s lie inside each other", m.Source.Folder, m.Target.Folder)
 	}
 
-	object, err := anyObject(ctx, m.Source)
+	object, err := m.Source.AnyObject(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +94,7 @@ func (m *Mover) checkTarget(ctx context.Context) (hasCopy bool, _ error) {
 			m.Target.Folder)
 	}
 
-	object, err := anyObject(ctx, m.Target)
+	object, err := m.Target.AnyObject(ctx)
 	if object != "" {
 		return false, fmt.Errorf("the target is not empty, so a cluster may be using it: it has %q", object)
 	}
@@ -106,19 +107,6 @@ func (m *Mover) checkNotOpened(ctx context.Context) error {
 		return errFinished
 	}
 	return err
-}
-
-// anyObject returns the location of an object in a place, or "".
-func anyObject(ctx context.Context, p movestate.Place) (location string, _ error) {
-	errFound := errors.New("found")
-	err := p.Store.List(ctx, p.Folder, func(o objstore.Object) error {
-		location = o.Location
-		return errFound
-	})
-	if location != "" {
-		return location, nil
-	}
-	return "", err
 }
 
 // takeOver stops earlier runs. It writes to the source, so that it also works if the target is full or lost.

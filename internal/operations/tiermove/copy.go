@@ -29,20 +29,48 @@ type CopyOptions struct {
 	AllowGaps bool
 }
 
-// copier writes a plan's files to the target, and reads each one back.
-type copier struct {
-	source, target movestate.Place
-	progress       *Progress
-	checkRun       func(context.Context) error // precedes each file, so that a canceled move stops uploading
-	options        CopyOptions
+// Copier writes a plan's files to the target, and reads each one back. It serves one run of a command, which may copy
+// several plans, one after the other.
+type Copier struct {
+	Source, Target movestate.Place
+	Progress       *Progress
+	// CheckRun precedes each file, so that a run that was canceled or taken over stops uploading.
+	CheckRun func(context.Context) error
+	// CheckOwner precedes the deletions of Mirror. It must fail unless the whole target belongs to this run.
+	CheckOwner func(context.Context) error
+	CopyOptions
+
 	// compared has the source's objstore.Object, by name, of the replaceable files that this run has verified.
 	compared sync.Map
 	// found has the names of the files that this run has found in the target, other than by a listing.
 	found sync.Map
 }
 
+// Mirror copies what the target lacks of a plan, and deletes all else there, since the source may have erased it. A file
+// that the source has lost is no error: see Plan.Missing.
+func (c *Copier) Mirror(ctx context.Context, p *Plan) error {
+	present, err := list(ctx, c.Target)
+	if err != nil {
+		return err
+	}
+
+	// Deleting comes first, because the target may be full.
+	if err := c.CheckOwner(ctx); err != nil {
+		return err
+	}
+	if err := prune(ctx, c.Target, present, p); err != nil {
+		return err
+	}
+	return c.copyAll(ctx, p, present)
+}
+
+// CopyAgain writes one of a plan's files even if the target has it, so that it becomes the newest object there.
+func (c *Copier) CopyAgain(ctx context.Context, p *Plan, name string) error {
+	return c.copy(ctx, p, p.files[name], nil)
+}
+
 // copyAll goes through the files by role, so that a manifest or a list can record the new lengths of its files.
-func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
+func (c *Copier) copyAll(ctx context.Context, p *Plan, present listing) error {
 	err := ForEach(ctx, slices.Collect(maps.Values(p.files)), func(ctx context.Context, f *file) (err error) {
 		if c.isVerified(f, present) {
 			f.copied, err = c.exists(ctx, f.name)
@@ -61,18 +89,18 @@ func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
 			size += f.listed.Size
 		}
 	}
-	c.progress.Begin("copying", files, size)
+	c.Progress.Begin("copying", files, size)
 
 	for role := range roleChain + 1 {
 		err := ForEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error {
 			if f.copied {
 				return nil
 			}
-			if err := c.checkRun(ctx); err != nil {
+			if err := c.CheckRun(ctx); err != nil {
 				return err
 			}
 
-			defer c.progress.Advance(1, f.listed.Size)
+			defer c.Progress.Advance(1, f.listed.Size)
 			return c.copyOrSkip(ctx, p, f, present)
 		})
 		if err != nil {
@@ -83,7 +111,7 @@ func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
 }
 
 // isVerified reports whether an earlier pass has read a file's copy back, and neither side has changed since.
-func (c *copier) isVerified(f *file, present listing) bool {
+func (c *Copier) isVerified(f *file, present listing) bool {
 	existing, exists := present[f.name]
 	if !exists || !existing.Modified.Before(present[string(movestate.Verified)].Modified) {
 		return false
@@ -100,12 +128,12 @@ func (c *copier) isVerified(f *file, present listing) bool {
 }
 
 // exists confirms a file that the target lists, once in a run. The listing may still show a canceled move's copy.
-func (c *copier) exists(ctx context.Context, name string) (bool, error) {
+func (c *Copier) exists(ctx context.Context, name string) (bool, error) {
 	if _, found := c.found.Load(name); found {
 		return true, nil
 	}
 
-	_, err := c.target.Store.Size(ctx, c.target.Folder+name)
+	_, err := c.Target.Store.Size(ctx, c.Target.Folder+name)
 	if errors.Is(err, objstore.ErrNotFound) {
 		return false, nil
 	}
@@ -121,13 +149,13 @@ func (c *copier) exists(ctx context.Context, name string) (bool, error) {
 func (f *file) isReplaceable() bool { return !f.isOfTable() && !strings.HasSuffix(f.name, ".l0") }
 
 // copyOrSkip copies a file, unless the source has deleted or replaced it, or one that it names, during the pass.
-func (c *copier) copyOrSkip(ctx context.Context, p *plan, f *file, present listing) error {
+func (c *Copier) copyOrSkip(ctx context.Context, p *Plan, f *file, present listing) error {
 	err := c.copy(ctx, p, f, present)
 	f.missing = errors.Is(err, ErrChanged)
 	if f.missing || errors.Is(err, errLacksChild) {
 		// An unverified copy must not outlast the pass, or the next one would trust it.
 		c.found.Delete(f.name)
-		err = c.target.Store.Delete(ctx, []string{c.target.Folder + f.name})
+		err = c.Target.Store.Delete(ctx, []string{c.Target.Folder + f.name})
 	}
 	if err != nil {
 		return fmt.Errorf("copy %s: %w", f.name, err)
@@ -143,11 +171,11 @@ func (c *copier) copyOrSkip(ctx context.Context, p *plan, f *file, present listi
 }
 
 // copy makes sure that the target has a file's translation.
-func (c *copier) copy(ctx context.Context, p *plan, f *file, present listing) error {
-	if c.options.Link != nil && f.role <= relocation.RoleData {
+func (c *Copier) copy(ctx context.Context, p *Plan, f *file, present listing) error {
+	if c.Link != nil && f.role <= relocation.RoleData {
 		f.size = f.listed.Size
 		f.copied = true
-		return c.options.Link(f.name)
+		return c.Link(f.name)
 	}
 
 	content, err := c.translate(ctx, p, f)
@@ -165,7 +193,7 @@ func (c *copier) copy(ctx context.Context, p *plan, f *file, present listing) er
 }
 
 // write stores content and reads it back, and returns its checksum. An interrupted run may have stored it already.
-func (c *copier) write(ctx context.Context, f *file, content content, present listing) (uint32, error) {
+func (c *Copier) write(ctx context.Context, f *file, content content, present listing) (uint32, error) {
 	if existing, exists := present[f.name]; exists && existing.Size == f.size && f.size > 0 {
 		want, err := checksum(content)
 		if err != nil {
@@ -178,10 +206,10 @@ func (c *copier) write(ctx context.Context, f *file, content content, present li
 	}
 
 	want := NewChecksum()
-	if err := c.target.Store.Put(ctx, c.target.Folder+f.name, io.TeeReader(stream(content), want)); err != nil {
+	if err := c.Target.Store.Put(ctx, c.Target.Folder+f.name, io.TeeReader(stream(content), want)); err != nil {
 		return 0, err
 	}
-	c.progress.wrote(f.size)
+	c.Progress.Wrote(f.size)
 
 	has, err := c.targetHas(ctx, f, want.Sum32())
 	if err == nil && !has {
@@ -191,22 +219,22 @@ func (c *copier) write(ctx context.Context, f *file, content content, present li
 }
 
 // checkSource applies CopyOptions.Check, given the checksum of a file's translation.
-func (c *copier) checkSource(ctx context.Context, f *file, sum uint32) (err error) {
-	if c.options.Check == nil || f.role == roleChain {
+func (c *Copier) checkSource(ctx context.Context, f *file, sum uint32) (err error) {
+	if c.Check == nil || f.role == roleChain {
 		return nil
 	}
 
 	if f.role > relocation.RoleData {
-		sum, err = checksum(openObject(ctx, c.source, f.sourceName(), f.listed.Size))
+		sum, err = checksum(openObject(ctx, c.Source, f.sourceName(), f.listed.Size))
 		if err != nil {
 			return err
 		}
 	}
-	return c.options.Check(f.sourceName(), sum)
+	return c.Check(f.sourceName(), sum)
 }
 
-func (c *copier) targetHas(ctx context.Context, f *file, want uint32) (bool, error) {
-	got, err := checksum(openObject(ctx, c.target, f.name, f.size))
+func (c *Copier) targetHas(ctx context.Context, f *file, want uint32) (bool, error) {
+	got, err := checksum(openObject(ctx, c.Target, f.name, f.size))
 	if errors.Is(err, ErrChanged) {
 		return false, nil
 	}
@@ -214,8 +242,8 @@ func (c *copier) targetHas(ctx context.Context, f *file, want uint32) (bool, err
 }
 
 // translate returns a file's content for the target. That is in memory only if the file holds paths.
-func (c *copier) translate(ctx context.Context, p *plan, f *file) (content, error) {
-	original := openObject(ctx, c.source, f.sourceName(), f.listed.Size)
+func (c *Copier) translate(ctx context.Context, p *Plan, f *file) (content, error) {
+	original := openObject(ctx, c.Source, f.sourceName(), f.listed.Size)
 	switch f.role {
 	case relocation.RoleStatistics, relocation.RoleData:
 		return original, nil
@@ -234,7 +262,7 @@ func (c *copier) translate(ctx context.Context, p *plan, f *file) (content, erro
 	translated, err := f.table.List(f.role, data, func(location string, role relocation.Role) (int64, error) {
 		name, _ := f.table.nameOf(location) // the planner has checked it
 		child := p.files[name]
-		if child != nil && role == relocation.RoleData && (child.waived || c.options.AllowGaps) {
+		if child != nil && role == relocation.RoleData && (child.waived || c.AllowGaps) {
 			return 0, nil // The length of a data file does not change.
 		}
 		if child == nil || !child.copied {

@@ -48,7 +48,7 @@ func (i *Import) CheckTarget(ctx context.Context) error {
 		return nil
 	}
 
-	object, err := anyObject(ctx, i.Target)
+	object, err := i.Target.AnyObject(ctx)
 	if object != "" {
 		return fmt.Errorf("%w: it has %q", ErrNotEmpty, object)
 	}
@@ -62,13 +62,17 @@ func (i *Import) Run(ctx context.Context) (gaps []string, _ error) {
 	}
 
 	i.Progress.Begin("reading the tables", 0, 0)
-	p, err := newPlanner(i.Source, i.Target.Folder).plan(ctx, true)
+	p, err := NewPlanner(i.Source, i.Target.Folder).Plan(ctx, true)
 	if err != nil {
 		return nil, err
 	}
 
 	p.waiveOldSnapshots()
-	if err := i.copyAll(ctx, p); err != nil {
+	c := &Copier{
+		Source: i.Source, Target: i.Target, Progress: i.Progress, CopyOptions: i.CopyOptions,
+		CheckRun: i.checkOwner, CheckOwner: i.checkOwner,
+	}
+	if err := c.Mirror(ctx, p); err != nil {
 		return nil, err
 	}
 	if err := p.checkComplete(i.AllowGaps); err != nil {
@@ -88,22 +92,6 @@ func (i *Import) claimTarget(ctx context.Context) error {
 		return err
 	}
 	return i.Target.Write(ctx, movestate.Arriving, i.move())
-}
-
-func (i *Import) copyAll(ctx context.Context, p *plan) error {
-	present, err := list(ctx, i.Target)
-	if err != nil {
-		return err
-	}
-	if err := i.checkOwner(ctx); err != nil {
-		return err
-	}
-	if err := prune(ctx, i.Target, present, p); err != nil {
-		return err
-	}
-
-	c := &copier{source: i.Source, target: i.Target, progress: i.Progress, checkRun: i.checkOwner, options: i.CopyOptions}
-	return c.copyAll(ctx, p, present)
 }
 
 // checkOwner keeps two imports from both succeeding, after which two clusters would share the target.

@@ -9,20 +9,10 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
-// Inventory lists the files that a move would take, for a copy that leaves them untranslated. An Import can make a tier
-// of such a copy. It is not safe for concurrent use.
-type Inventory struct{ planner *planner }
-
-// NewInventory returns the inventory of a place. It sends no request.
-func NewInventory(source movestate.Place) *Inventory {
-	return &Inventory{newPlanner(source, source.Folder)}
-}
-
-// File is an entry of an Inventory.
+// File describes a file of a Plan.
 type File struct {
 	Name     string // below the namespace's folder
 	Size     int64
@@ -41,13 +31,8 @@ type Version struct {
 	TopicVersion int64           `json:"topic_version"`
 }
 
-// List returns the files of the tables' current versions without their metadata files, and the objects beside them.
-func (i *Inventory) List(ctx context.Context) (files []File, _ error) {
-	p, err := i.planner.plan(ctx, false)
-	if err != nil {
-		return nil, err
-	}
-
+// Files describes the plan's files, in no order.
+func (p *Plan) Files() (files []File) {
 	for name, f := range p.files {
 		extension := path.Ext(name)
 		files = append(files, File{
@@ -56,15 +41,24 @@ func (i *Inventory) List(ctx context.Context) (files []File, _ error) {
 			Constant: f.role == relocation.RoleData && (extension == ".parquet" || extension == ".l0"),
 		})
 	}
-	return files, nil
+	return files
+}
+
+// List returns the files of the tables' current versions without their metadata files, and the objects beside them. It
+// is for a copy that leaves them untranslated, of which an Import can make a tier.
+func (pl *Planner) List(ctx context.Context) ([]File, error) {
+	p, err := pl.Plan(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	return p.Files(), nil
 }
 
 // ListSince is List for all versions of each table from a number on, with their metadata files. Both maps have the
 // names of the tables' folders as keys, and the versions are in order.
-func (i *Inventory) ListSince(ctx context.Context, since map[string]int64) ([]File, map[string][]Version, error) {
-	pl := i.planner
+func (pl *Planner) ListSince(ctx context.Context, since map[string]int64) ([]File, map[string][]Version, error) {
 	versions := map[string][]Version{}
-	pl.addMore = func(ctx context.Context, p *plan, t *table, found *remote.Found) error {
+	pl.addMore = func(ctx context.Context, p *Plan, t *table, found *remote.Found) error {
 		folder := path.Base(found.Location)
 		return eachVersion(ctx, found, since[folder], func(s *tables.State) error {
 			name, _ := t.nameOf(s.MetadataLocation()) // It lies in the table's folder.
@@ -78,7 +72,7 @@ func (i *Inventory) ListSince(ctx context.Context, since map[string]int64) ([]Fi
 	}
 	defer func() { pl.addMore = nil }()
 
-	files, err := i.List(ctx)
+	files, err := pl.List(ctx)
 	return files, versions, err
 }
 

@@ -34,8 +34,9 @@ type Mover struct {
 	Progress  Progress
 
 	move    *movestate.Move
-	planner *planner
-	copier  *copier
+	planner *Planner
+	copier  *Copier
+	totals  Result // what the target had after the last pass
 }
 
 // Result describes the target after a run.
@@ -72,7 +73,8 @@ func (m *Mover) Finish(ctx context.Context) (Result, error) {
 }
 
 func (m *Mover) result(err error) (Result, error) {
-	r := m.Progress.result()
+	r := m.totals
+	r.CopiedBytes = m.Progress.Written()
 	r.From = movestate.PathOf(m.Source.Folder)
 	r.FormerFolder = m.Source.Folder
 	r.To = movestate.PathOf(m.Target.Folder)

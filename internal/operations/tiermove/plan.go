@@ -59,16 +59,16 @@ type reference struct {
 	role relocation.Role
 }
 
-// plan is the files that the target must have. Of a table, those are the files of its current version with all its
+// Plan is the files that the target must have. Of a table, those are the files of its current version with all its
 // snapshots. Orphans, live tables and the files of superseded versions stay behind, and so do the rows that an
 // unfinished erasure is about to delete by their age.
-type plan struct {
+type Plan struct {
 	tables int
 	files  map[string]*file // by name
 }
 
 // add adds a file. An engine can register any file of its table as statistics, so the higher role wins.
-func (p *plan) add(f file) {
+func (p *Plan) add(f file) {
 	known := p.files[f.name]
 	if known == nil || known.role < f.role {
 		p.files[f.name] = new(f)
@@ -78,7 +78,7 @@ func (p *plan) add(f file) {
 }
 
 // addRoots adds the files that a version of a table names.
-func (p *plan) addRoots(t *table, s *tables.State) error {
+func (p *Plan) addRoots(t *table, s *tables.State) error {
 	for location, role := range relocation.Roots(s) {
 		name, err := t.nameOf(location)
 		if err != nil {
@@ -89,7 +89,7 @@ func (p *plan) addRoots(t *table, s *tables.State) error {
 	return nil
 }
 
-func (p *plan) withRole(role relocation.Role) (files []*file) {
+func (p *Plan) withRole(role relocation.Role) (files []*file) {
 	for _, f := range p.files {
 		if f.role == role && !f.missing {
 			files = append(files, f)
@@ -99,8 +99,25 @@ func (p *plan) withRole(role relocation.Role) (files []*file) {
 	return files
 }
 
+// Copied counts the plan's tables, and the files and bytes that a Copier has brought to the target or found there.
+func (p *Plan) Copied() (tables int, files, bytes int64) {
+	for _, f := range p.files {
+		if f.copied {
+			files++
+			bytes += f.size
+		}
+	}
+	return p.tables, files, bytes
+}
+
+// Missing returns the names of the files that the source lacks, except statistics, which are optional.
+func (p *Plan) Missing() []string { return p.missing(func(*file) bool { return true }) }
+
+// MissingFromTables is Missing without the objects beside the tables.
+func (p *Plan) MissingFromTables() []string { return p.missing((*file).isOfTable) }
+
 // missing returns the names of the selected files that the source lacks.
-func (p *plan) missing(selects func(*file) bool) (names []string) {
+func (p *Plan) missing(selects func(*file) bool) (names []string) {
 	for name, f := range p.files {
 		if f.missing && f.role != relocation.RoleStatistics && selects(f) {
 			names = append(names, name)
@@ -111,14 +128,14 @@ func (p *plan) missing(selects func(*file) bool) (names []string) {
 
 // waiveOldSnapshots does without the missing files that only earlier snapshots need. A snapshot that was already
 // unreadable in the original must not keep the present rows from being restored.
-func (p *plan) waiveOldSnapshots() {
+func (p *Plan) waiveOldSnapshots() {
 	for _, f := range p.files {
 		f.waived = f.missing && !f.current
 	}
 }
 
 // checkComplete returns ErrMissing for a file that is missing and not waived. allowGaps excuses data files.
-func (p *plan) checkComplete(allowGaps bool) error {
+func (p *Plan) checkComplete(allowGaps bool) error {
 	needed := p.missing(func(f *file) bool { return !f.waived && (!allowGaps || f.role != relocation.RoleData) })
 	if len(needed) > 0 {
 		return fmt.Errorf("%w: %q", ErrMissing, slices.Min(needed))
@@ -131,7 +148,7 @@ func (p *plan) checkComplete(allowGaps bool) error {
 var unlistedFolders = []string{manifest.HiddenFolders, manifest.LiveMarkers, remote.ServedFolder}
 
 // addListing adds the objects beside the tables, and notes which files exist.
-func (p *plan) addListing(objects listing) {
+func (p *Plan) addListing(objects listing) {
 	for name := range objects {
 		folder := topFolder(name)
 		if folder != "" && !remote.MayHoldTable(folder) && !slices.Contains(unlistedFolders, folder) {
@@ -142,7 +159,7 @@ func (p *plan) addListing(objects listing) {
 }
 
 // noteListed notes which files exist in the source.
-func (p *plan) noteListed(objects listing) {
+func (p *Plan) noteListed(objects listing) {
 	for _, f := range p.files {
 		var exists bool
 		f.listed, exists = objects[f.sourceName()]

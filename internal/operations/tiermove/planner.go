@@ -23,28 +23,31 @@ import (
 // the files behind it would silently stay behind.
 var ownFolder = regexp.MustCompile(`^(_\w+|\w+-[0-9a-f]{8}-[0-9a-f]{8})$`)
 
-// planner makes plans from the source. Manifests and lists never change, so it reads each one once.
-type planner struct {
+// Planner lists the files of a source. Manifests and lists never change, so it reads each one once. It is not safe for
+// concurrent use.
+type Planner struct {
 	source       movestate.Place
 	targetFolder string
 	// addMore can add further files of a table to a plan. It may be nil.
-	addMore func(context.Context, *plan, *table, *remote.Found) error
+	addMore func(context.Context, *Plan, *table, *remote.Found) error
 
 	mu         sync.Mutex // guards references and the plan that is being made
 	references map[string][]unique.Handle[reference]
 }
 
-func newPlanner(source movestate.Place, targetFolder string) *planner {
-	return &planner{source: source, targetFolder: targetFolder, references: map[string][]unique.Handle[reference]{}}
+// NewPlanner returns a planner for a copy whose tables will lie in a namespace's folder. It sends no request.
+func NewPlanner(source movestate.Place, targetFolder string) *Planner {
+	return &Planner{source: source, targetFolder: targetFolder, references: map[string][]unique.Handle[reference]{}}
 }
 
-func (pl *planner) plan(ctx context.Context, withMetadata bool) (*plan, error) {
+// Plan reads all tables of the source. Without their metadata files, no process finds a table in the copy.
+func (pl *Planner) Plan(ctx context.Context, withMetadata bool) (*Plan, error) {
 	folders, err := pl.source.Store.Folders(ctx, pl.source.Folder)
 	if err != nil {
 		return nil, err
 	}
 
-	p := &plan{files: map[string]*file{}}
+	p := &Plan{files: map[string]*file{}}
 	folders = slices.DeleteFunc(folders, func(name string) bool { return !remote.MayHoldTable(name) })
 	err = ForEach(ctx, folders, func(ctx context.Context, folder string) error {
 		return pl.addTable(ctx, p, folder, withMetadata)
@@ -72,7 +75,7 @@ func (pl *planner) plan(ctx context.Context, withMetadata bool) (*plan, error) {
 }
 
 // addTable adds the files that a table's metadata names. A table that is being deleted stays behind.
-func (pl *planner) addTable(ctx context.Context, p *plan, folder string, withMetadata bool) error {
+func (pl *Planner) addTable(ctx context.Context, p *Plan, folder string, withMetadata bool) error {
 	found := remote.DiscoverAt(ctx, remote.Settings{}, pl.source.Store, pl.source.Folder+folder)
 	err := found.Err
 	if err == nil && !found.About.Deleting {
@@ -95,7 +98,7 @@ func (pl *planner) addTable(ctx context.Context, p *plan, folder string, withMet
 	return nil
 }
 
-func (pl *planner) addVersion(p *plan, t *table, state *tables.State, withMetadata bool) error {
+func (pl *Planner) addVersion(p *Plan, t *table, state *tables.State, withMetadata bool) error {
 	metadata, err := t.Chain(state) // in every pass, so that a refusal comes before the cluster is stopped
 	if err != nil {
 		return err
@@ -117,7 +120,7 @@ func (pl *planner) addVersion(p *plan, t *table, state *tables.State, withMetada
 }
 
 // expandAll adds the files that the plan's lists and manifests name, directly or not.
-func (pl *planner) expandAll(ctx context.Context, p *plan) (err error) {
+func (pl *Planner) expandAll(ctx context.Context, p *Plan) (err error) {
 	for role := relocation.RoleHiddenList; role >= relocation.RoleManifest && err == nil; role-- {
 		err = ForEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error { return pl.expand(ctx, p, f) })
 	}
@@ -125,7 +128,7 @@ func (pl *planner) expandAll(ctx context.Context, p *plan) (err error) {
 }
 
 // expand adds the files that a manifest or a list names.
-func (pl *planner) expand(ctx context.Context, p *plan, f *file) (err error) {
+func (pl *Planner) expand(ctx context.Context, p *Plan, f *file) (err error) {
 	pl.mu.Lock()
 	references, known := pl.references[f.name]
 	pl.mu.Unlock()
@@ -150,7 +153,7 @@ func (pl *planner) expand(ctx context.Context, p *plan, f *file) (err error) {
 	return nil
 }
 
-func (pl *planner) readReferences(ctx context.Context, f *file) (references []unique.Handle[reference], _ error) {
+func (pl *Planner) readReferences(ctx context.Context, f *file) (references []unique.Handle[reference], _ error) {
 	data, err := pl.source.Store.Read(ctx, pl.source.Folder+f.sourceName())
 	if err != nil {
 		return nil, err

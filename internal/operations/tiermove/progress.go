@@ -9,11 +9,11 @@ type Status struct {
 	Bytes, TotalBytes int64
 }
 
-// Progress counts their work. It is safe for concurrent use.
+// Progress counts the work of one move, backup or restore. It is safe for concurrent use.
 type Progress struct {
-	mu     sync.Mutex
-	status Status
-	totals Result
+	mu      sync.Mutex
+	status  Status
+	written int64
 }
 
 // Status returns the current status.
@@ -46,28 +46,16 @@ func (p *Progress) Advance(files, bytes int64) {
 	p.status.Bytes += bytes
 }
 
-func (p *Progress) wrote(bytes int64) {
+// Wrote counts bytes that were written to a target, unlike those that were only compared.
+func (p *Progress) Wrote(bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.totals.CopiedBytes += bytes
+	p.written += bytes
 }
 
-// finish records what the target has after a pass.
-func (p *Progress) finish(done *plan) {
+// Written returns the sum of Wrote over all activities.
+func (p *Progress) Written() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-
-	p.totals = Result{Tables: done.tables, CopiedBytes: p.totals.CopiedBytes}
-	for _, f := range done.files {
-		if f.copied {
-			p.totals.Files++
-			p.totals.Bytes += f.size
-		}
-	}
-}
-
-func (p *Progress) result() Result {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.totals
+	return p.written
 }

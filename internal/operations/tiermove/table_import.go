@@ -23,7 +23,7 @@ type TableImport struct {
 	Check    func(name string, checksum uint32) error // as in CopyOptions
 	Progress *Progress
 
-	chain *plan
+	chain *Plan
 }
 
 // CopyFiles copies all but the table's metadata, so no process finds a table at the location yet.
@@ -34,7 +34,7 @@ func (i *TableImport) CopyFiles(ctx context.Context) error {
 		return err
 	}
 
-	i.chain = &plan{files: maps.Clone(p.files)}
+	i.chain = &Plan{files: maps.Clone(p.files)}
 	maps.DeleteFunc(i.chain.files, func(_ string, f *file) bool { return f.role != roleChain })
 	maps.DeleteFunc(p.files, func(_ string, f *file) bool { return f.role == roleChain })
 
@@ -59,15 +59,15 @@ func (i *TableImport) Publish(ctx context.Context) error {
 	return nil
 }
 
-func (i *TableImport) plan(ctx context.Context) (*plan, error) {
+func (i *TableImport) plan(ctx context.Context) (*Plan, error) {
 	t := &table{
 		Relocation: relocation.New(i.Table.Location, i.Location), targetFolder: i.Target.Folder,
 		renamed: strings.NewReplacer(path.Base(i.Location), path.Base(i.Table.Location)),
 	}
 	t.Identity = &i.Identity
 
-	p := &plan{files: map[string]*file{}}
-	pl := newPlanner(i.Source, i.Target.Folder)
+	p := &Plan{files: map[string]*file{}}
+	pl := NewPlanner(i.Source, i.Target.Folder)
 	if err := pl.addVersion(p, t, i.Table.State, true); err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (i *TableImport) plan(ctx context.Context) (*plan, error) {
 	return p, err
 }
 
-func (i *TableImport) copier(checkRun func(context.Context) error) *copier {
+func (i *TableImport) copier(checkRun func(context.Context) error) *Copier {
 	options := CopyOptions{Check: i.Check}
-	return &copier{source: i.Source, target: i.Target, progress: i.Progress, checkRun: checkRun, options: options}
+	return &Copier{Source: i.Source, Target: i.Target, Progress: i.Progress, CheckRun: checkRun, CopyOptions: options}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/operations/backup"
 	"github.com/korvet-io/korvet/internal/operations/backup/repository"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 var errInterrupted = errors.New("the command was interrupted: repeat it to continue")
@@ -89,8 +89,8 @@ func (f *backupFlags) open(ctx context.Context, e *env) (*config.Config, *reposi
 	return c, repo, err
 }
 
-func (f *backupFlags) showProgress(ctx context.Context, e *env) (p *tiermove.Progress, stop func()) {
-	p = new(tiermove.Progress)
+func (f *backupFlags) showProgress(ctx context.Context, e *env) (p *tablecopy.Progress, stop func()) {
+	p = new(tablecopy.Progress)
 	if f.quiet {
 		return p, func() {}
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -14,7 +14,7 @@ import (
 const copyLogInterval = 10 * time.Second
 
 // showCopyProgress shows a status line, or without a terminal prints the status whenever it has changed.
-func showCopyProgress(ctx context.Context, e *env, p *tiermove.Progress) (stop func()) {
+func showCopyProgress(ctx context.Context, e *env, p *tablecopy.Progress) (stop func()) {
 	text := func() string {
 		s := p.Status()
 		if s.TotalFiles == 0 {

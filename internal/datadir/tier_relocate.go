@@ -14,7 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
@@ -96,10 +96,10 @@ func (t *localTier) relocateNamespace(ctx context.Context, files objstore.Store,
 
 	log.Info("the tables were moved or copied: updating the paths in them", "from", arrival.To, "to", here.Folder)
 	next := t.location() + "/" + nextFolder + "/" + namespace + "/"
-	relocation := tiermove.Import{
+	relocation := tablecopy.Import{
 		Source:  movestate.Place{Store: objstore.Rebase(files, arrival.To, here.Folder), Folder: arrival.To},
 		Target:  movestate.Place{Store: objstore.Rebase(files, here.Folder, next), Folder: here.Folder},
-		Earlier: arrival.Former, ID: rand.Text(), Progress: new(tiermove.Progress),
+		Earlier: arrival.Former, ID: rand.Text(), Progress: new(tablecopy.Progress),
 	}
 	relocation.Link = func(name string) error { return linkObject(here.Folder+name, next+name) }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/operations/backup/repository"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
@@ -85,7 +85,7 @@ func (c *Creator) currentVersions(ctx context.Context) (map[string]int64, error)
 
 	var mu sync.Mutex
 	versions := map[string]int64{}
-	err = tiermove.ForEach(ctx, all, func(ctx context.Context, logs *tableLogs) error {
+	err = tablecopy.ForEach(ctx, all, func(ctx context.Context, logs *tableLogs) error {
 		version, err := c.currentVersion(ctx, logs)
 		mu.Lock()
 		defer mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/operations/backup/repository"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
@@ -39,7 +39,7 @@ type CreateOptions struct {
 	CreatedBy string
 	Keep      int  // how many backups stay; 0 means as many as the last time
 	TakeOver  bool // the repository's backups may be another installation's
-	Progress  *tiermove.Progress
+	Progress  *tablecopy.Progress
 	Warn      func(string)
 }
 

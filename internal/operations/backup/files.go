@@ -11,27 +11,27 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/operations/backup/repository"
 	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/storage/l0"
 )
 
 // fileCopier brings the files of a remote tier into a repository, in several passes.
 type fileCopier struct {
 	source   movestate.Place // zero without a remote tier
-	planner  *tiermove.Planner
+	planner  *tablecopy.Planner
 	writer   *repository.Writer
-	progress *tiermove.Progress
+	progress *tablecopy.Progress
 	gone     map[string]bool // the files that an earlier pass could not read
 	// lostHistory is a file of an earlier snapshot that the last pass lacked, or "".
 	lostHistory string
 }
 
-func newFileCopier(source movestate.Place, w *repository.Writer, p *tiermove.Progress) *fileCopier {
-	planner := tiermove.NewPlanner(source, source.Folder)
+func newFileCopier(source movestate.Place, w *repository.Writer, p *tablecopy.Progress) *fileCopier {
+	planner := tablecopy.NewPlanner(source, source.Folder)
 	return &fileCopier{source: source, planner: planner, writer: w, progress: p, gone: map[string]bool{}}
 }
 
-func (c *fileCopier) list(ctx context.Context) ([]tiermove.File, error) {
+func (c *fileCopier) list(ctx context.Context) ([]tablecopy.File, error) {
 	if c.source.Store == nil {
 		return nil, nil
 	}
@@ -41,7 +41,7 @@ func (c *fileCopier) list(ctx context.Context) ([]tiermove.File, error) {
 
 func (c *fileCopier) listSince(
 	ctx context.Context, since map[string]int64,
-) ([]tiermove.File, map[string][]tiermove.Version, error) {
+) ([]tablecopy.File, map[string][]tablecopy.Version, error) {
 	if c.source.Store == nil {
 		return nil, nil, nil
 	}
@@ -51,23 +51,23 @@ func (c *fileCopier) listSince(
 
 // isLeftOut selects the files that describe Redis. A recovery file that is later than the snapshot would bring back the
 // offsets that a transaction has committed, without its records. The L0 collector starts over on every new server.
-func isLeftOut(f tiermove.File) bool {
+func isLeftOut(f tablecopy.File) bool {
 	folder, _, _ := strings.Cut(f.Name, "/")
 	return folder == recoveryfile.Folder || (folder == l0.Folder && !f.Constant)
 }
 
 // uncopied returns the files that the repository lacks and the source has, largest first.
-func (c *fileCopier) uncopied(files []tiermove.File) (uncopied []tiermove.File) {
+func (c *fileCopier) uncopied(files []tablecopy.File) (uncopied []tablecopy.File) {
 	for _, f := range files {
 		if _, has := c.writer.Has(f); !has && !f.Missing {
 			uncopied = append(uncopied, f)
 		}
 	}
-	slices.SortFunc(uncopied, func(a, b tiermove.File) int { return cmp.Compare(b.Size, a.Size) })
+	slices.SortFunc(uncopied, func(a, b tablecopy.File) int { return cmp.Compare(b.Size, a.Size) })
 	return uncopied
 }
 
-func (c *fileCopier) roomFor(files []tiermove.File) (bytes int64) {
+func (c *fileCopier) roomFor(files []tablecopy.File) (bytes int64) {
 	for _, f := range c.uncopied(files) {
 		if c.writer.NeedsRoom(f) {
 			bytes += f.Size
@@ -77,14 +77,14 @@ func (c *fileCopier) roomFor(files []tiermove.File) (bytes int64) {
 }
 
 // copy copies what it can, and returns the files' entries. If a backup may need one that is gone, it returns errMovedOn.
-func (c *fileCopier) copy(ctx context.Context, files []tiermove.File) (entries []repository.File, _ error) {
+func (c *fileCopier) copy(ctx context.Context, files []tablecopy.File) (entries []repository.File, _ error) {
 	uncopied := c.uncopied(files)
 	for _, f := range uncopied {
 		c.progress.Expect(1, f.Size)
 	}
-	err := tiermove.ForEach(ctx, uncopied, func(ctx context.Context, f tiermove.File) error {
+	err := tablecopy.ForEach(ctx, uncopied, func(ctx context.Context, f tablecopy.File) error {
 		err := c.writer.Copy(ctx, c.source, f)
-		if errors.Is(err, tiermove.ErrChanged) {
+		if errors.Is(err, tablecopy.ErrChanged) {
 			return nil
 		}
 		return err

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -35,7 +35,7 @@ func (r Redis) readLogs(ctx context.Context) ([]*tableLogs, error) {
 	for _, table := range state.Tables {
 		all = append(all, &tableLogs{Table: table, tiered: map[int32]int64{}, stable: map[int32]int64{}})
 	}
-	err = tiermove.ForEach(ctx, all, func(ctx context.Context, logs *tableLogs) error {
+	err = tablecopy.ForEach(ctx, all, func(ctx context.Context, logs *tableLogs) error {
 		topic := state.Topics[logs.Topic]
 		if topic == nil || topic.ID != logs.TopicID {
 			return nil
@@ -86,7 +86,7 @@ func (l *tableLogs) checkCovered(ends map[int32]int64) error {
 // A worker copies only stable records, so no version up to the logs' moment adds others. The result is thus no older
 // than that moment, and has all that Redis has dropped. And it has no record of a transaction that is open in the logs,
 // or that they have not seen.
-func (l *tableLogs) choose(versions []tiermove.Version) (chosen tiermove.Version) {
+func (l *tableLogs) choose(versions []tablecopy.Version) (chosen tablecopy.Version) {
 	for i, next := range versions {
 		if i > 0 && l.precedes(chosen, next) {
 			break
@@ -98,7 +98,7 @@ func (l *tableLogs) choose(versions []tiermove.Version) (chosen tiermove.Version
 
 // precedes reports whether the step between two versions has added records or settings that the logs do not have. What
 // the earlier one has does not count, because a table can be ahead of a Redis that has gone back in time.
-func (l *tableLogs) precedes(earlier, next tiermove.Version) bool {
+func (l *tableLogs) precedes(earlier, next tablecopy.Version) bool {
 	for partition, end := range next.Ends {
 		if end > max(l.stable[partition], earlier.Ends[partition]) {
 			return true

@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/operations/backup/repository"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // Restoration makes a new installation from a backup. Its methods are its steps, in order. Each can be repeated.
@@ -23,14 +23,14 @@ type Restoration struct {
 	Repository *repository.Repository
 	Manifest   *repository.Manifest
 	Store      movestate.Place // the new remote tier; unused if the backup has none
-	ID         string          // as in tiermove.Import
+	ID         string          // as in tablecopy.Import
 	// SkipDamaged leaves out the data files and L0 objects that are damaged, instead of failing.
 	SkipDamaged bool
-	Progress    *tiermove.Progress
+	Progress    *tablecopy.Progress
 }
 
-func (r *Restoration) newImport() *tiermove.Import {
-	return &tiermove.Import{
+func (r *Restoration) newImport() *tablecopy.Import {
+	return &tablecopy.Import{
 		Source: movestate.Place{Folder: r.Manifest.Folder}, Earlier: r.Manifest.Earlier,
 		Target: r.Store, ID: r.ID, Progress: r.Progress,
 	}
@@ -39,7 +39,7 @@ func (r *Restoration) newImport() *tiermove.Import {
 // CheckStore fails if a cluster may be using the store, as the original would.
 func (r *Restoration) CheckStore(ctx context.Context) error {
 	err := r.newImport().CheckTarget(ctx)
-	if errors.Is(err, tiermove.ErrNotEmpty) {
+	if errors.Is(err, tablecopy.ErrNotEmpty) {
 		return fmt.Errorf("%w; a restored cluster needs a store of its own: set korvet.storage.remote.path to a new folder", err)
 	}
 	return err
@@ -55,7 +55,7 @@ func (r *Restoration) ExtractRedis(ctx context.Context, dir string) error {
 
 	parts := r.Manifest.Redis
 	r.Progress.Begin("copying Redis's files", int64(len(parts)), repository.TotalSize(parts))
-	return tiermove.ForEach(ctx, parts, func(ctx context.Context, f repository.File) error {
+	return tablecopy.ForEach(ctx, parts, func(ctx context.Context, f repository.File) error {
 		return r.Repository.Extract(ctx, f, r.Progress, func(content io.Reader) error {
 			return files.Put(ctx, folder+f.Name, content)
 		})
@@ -125,7 +125,7 @@ func (r *Restoration) RestoreTier(ctx context.Context, redis Redis) (skipped []s
 	tier.Check = func(name string, checksum uint32) error {
 		err := view.Check(name, checksum)
 		if err != nil && r.SkipDamaged {
-			return tiermove.ErrChanged
+			return tablecopy.ErrChanged
 		}
 		return err
 	}
@@ -139,7 +139,7 @@ func (r *Restoration) RestoreTier(ctx context.Context, redis Redis) (skipped []s
 
 // ExplainDamage adds advice to the error of a file that a backup lacks, or has with other content.
 func ExplainDamage(err error) error {
-	if errors.Is(err, tiermove.ErrMissing) || errors.Is(err, repository.ErrDamaged) {
+	if errors.Is(err, tablecopy.ErrMissing) || errors.Is(err, repository.ErrDamaged) {
 		return fmt.Errorf("the backup is damaged: %w; see 'A damaged backup' in docs/guides/backup.md", err)
 	}
 	return err

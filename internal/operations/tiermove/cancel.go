@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // ErrCopyRemains means that a move was canceled, but that its copy could not be deleted.
@@ -57,5 +58,5 @@ func (m *Mover) deleteCopy(ctx context.Context) error {
 	if err := m.checkOwner(ctx); err != nil {
 		return err
 	}
-	return DeleteCopy(ctx, m.Target)
+	return tablecopy.DeleteCopy(ctx, m.Target)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // This file claims the two stores for one run of a move.
@@ -30,8 +31,8 @@ func (m *Mover) begin(ctx context.Context) (err error) {
 		return err
 	}
 
-	m.planner = NewPlanner(m.Source, m.Target.Folder)
-	m.copier = &Copier{
+	m.planner = tablecopy.NewPlanner(m.Source, m.Target.Folder)
+	m.copier = &tablecopy.Copier{
 		Source: m.Source, Target: m.Target, Progress: &m.Progress, CheckRun: m.checkRun, CheckOwner: m.checkOwner,
 	}
 	if err := m.takeOver(ctx); err != nil || hasCopy {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -31,11 +32,11 @@ type Mover struct {
 	Running func(context.Context) (string, error)
 	// AskToStop is called once, when Finish waits only for those processes.
 	AskToStop func(running string)
-	Progress  Progress
+	Progress  tablecopy.Progress
 
 	move    *movestate.Move
-	planner *Planner
-	copier  *Copier
+	planner *tablecopy.Planner
+	copier  *tablecopy.Copier
 	totals  Result // what the target had after the last pass
 }
 

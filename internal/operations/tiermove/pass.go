@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -65,7 +66,7 @@ func (m *Mover) missingError(name string) error {
 }
 
 // pass brings the target up to date once, and records that all its objects were read back.
-func (m *Mover) pass(ctx context.Context, withMetadata bool) (*Plan, error) {
+func (m *Mover) pass(ctx context.Context, withMetadata bool) (*tablecopy.Plan, error) {
 	m.Progress.Begin("reading the tables", 0, 0)
 	p, err := m.planner.Plan(ctx, withMetadata)
 	if err != nil {
@@ -84,8 +85,8 @@ func (m *Mover) pass(ctx context.Context, withMetadata bool) (*Plan, error) {
 
 // renewLatestRecoveryFile writes the latest recovery file again if several clusters have left such files in the source.
 // A recovery chooses among them by the store's times, which a copy does not keep.
-func (m *Mover) renewLatestRecoveryFile(ctx context.Context, p *Plan) error {
-	var latest File
+func (m *Mover) renewLatestRecoveryFile(ctx context.Context, p *tablecopy.Plan) error {
+	var latest tablecopy.File
 	clusters := map[string]bool{}
 	for _, f := range p.Files() {
 		if !strings.HasPrefix(f.Name, recoveryfile.Folder+"/") {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/renamed"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
@@ -47,7 +47,7 @@ type Manifest struct {
 	Redis []File `json:"redis"`
 	Files []File `json:"files"` // of the remote tier
 	// Tables has the versions of each table around the time of Redis's snapshot, by the name of its folder.
-	Tables map[string][]tiermove.Version `json:"tables"`
+	Tables map[string][]tablecopy.Version `json:"tables"`
 }
 
 // Origin describes the installation of a backup.

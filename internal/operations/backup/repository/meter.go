@@ -4,19 +4,19 @@ import (
 	"hash"
 	"io"
 
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // meter takes the size and the checksum of what is read through it, and reports the progress.
 type meter struct {
 	content  io.Reader
-	progress *tiermove.Progress
+	progress *tablecopy.Progress
 	size     int64
 	sum      hash.Hash32
 }
 
-func newMeter(content io.Reader, p *tiermove.Progress) *meter {
-	return &meter{content: content, progress: p, sum: tiermove.NewChecksum()}
+func newMeter(content io.Reader, p *tablecopy.Progress) *meter {
+	return &meter{content: content, progress: p, sum: tablecopy.NewChecksum()}
 }
 
 func (m *meter) Read(p []byte) (int, error) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // This file decides which object holds a file's copy.
@@ -27,7 +27,7 @@ func (r *Repository) objectAt(location string) string {
 
 // objectFor names a file's copy. Other content gets another name, so that no copy of an earlier backup is replaced. So
 // does a file whose copy is archived, because not every store lets a write bring an object back from its archive.
-func (w *Writer) objectFor(f tiermove.File) string {
+func (w *Writer) objectFor(f tablecopy.File) string {
 	if object, isRenamed := w.renamed[f.Name]; isRenamed && f.Constant {
 		return object
 	}
@@ -45,7 +45,7 @@ func (w *Writer) objectFor(f tiermove.File) string {
 
 // findArchived notes the copies that a new backup must not share, because it could not be restored.
 func (w *Writer) findArchived(ctx context.Context, objects []objstore.Object) error {
-	return tiermove.ForEach(ctx, objects, func(ctx context.Context, o objstore.Object) error {
+	return tablecopy.ForEach(ctx, objects, func(ctx context.Context, o objstore.Object) error {
 		archived, err := objstore.IsArchived(ctx, w.repo.Store, o)
 		if archived {
 			w.mu.Lock()

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // A file of Redis can be larger than an object, and its size is not always known in advance. It is stored in pieces.
@@ -37,7 +37,7 @@ func (f File) pieces() (pieces []piece) {
 func (r *Repository) read(ctx context.Context, f File) io.Reader {
 	var readers []io.Reader
 	for _, p := range f.pieces() {
-		readers = append(readers, tiermove.Stream(ctx, r.Place, filesFolder+p.object, p.size))
+		readers = append(readers, tablecopy.Stream(ctx, r.Place, filesFolder+p.object, p.size))
 	}
 	return io.MultiReader(readers...)
 }

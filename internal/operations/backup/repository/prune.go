@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // RemoveLeftovers deletes what interrupted runs have stored, except the copies of some files. That may be what lets a
 // backup fit.
-func (w *Writer) RemoveLeftovers(ctx context.Context, wanted []tiermove.File) error {
+func (w *Writer) RemoveLeftovers(ctx context.Context, wanted []tablecopy.File) error {
 	if err := objstore.RemoveUnfinished(ctx, w.repo.Store, w.repo.Folder); err != nil {
 		return err
 	}

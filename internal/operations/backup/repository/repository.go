@@ -15,7 +15,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 const (
@@ -143,7 +143,7 @@ func (r *Repository) locationOf(f File) string { return r.Folder + filesFolder +
 // compare returns a *Damage unless a file was read whole and with its checksum.
 func (r *Repository) compare(f File, checksum uint32, readErr error) error {
 	switch {
-	case errors.Is(readErr, tiermove.ErrChanged):
+	case errors.Is(readErr, tablecopy.ErrChanged):
 		return &Damage{f.Name, r.locationOf(f), "is missing or cut off"}
 	case readErr == nil && checksum != f.Checksum:
 		return &Damage{f.Name, r.locationOf(f), "has the wrong checksum"}
@@ -152,7 +152,7 @@ func (r *Repository) compare(f File, checksum uint32, readErr error) error {
 }
 
 // Extract passes a file to consume, which must read all of it. If that was not the original, it returns a *Damage.
-func (r *Repository) Extract(ctx context.Context, f File, p *tiermove.Progress, consume func(io.Reader) error) error {
+func (r *Repository) Extract(ctx context.Context, f File, p *tablecopy.Progress, consume func(io.Reader) error) error {
 	content := newMeter(r.read(ctx, f), p)
 	err := consume(content)
 	p.Advance(1, 0)
@@ -160,13 +160,13 @@ func (r *Repository) Extract(ctx context.Context, f File, p *tiermove.Progress, 
 }
 
 // Verify reads all files of a backup, and returns those that are damaged.
-func (r *Repository) Verify(ctx context.Context, m *Manifest, p *tiermove.Progress) ([]*Damage, error) {
+func (r *Repository) Verify(ctx context.Context, m *Manifest, p *tablecopy.Progress) ([]*Damage, error) {
 	files := m.allFiles()
 	p.Begin("verifying "+m.ID, int64(len(files)), TotalSize(files))
 
 	var mu sync.Mutex
 	damaged := []*Damage{}
-	err := tiermove.ForEach(ctx, files, func(ctx context.Context, f File) error {
+	err := tablecopy.ForEach(ctx, files, func(ctx context.Context, f File) error {
 		err := r.Extract(ctx, f, p, discard)
 		damage, isDamage := errors.AsType[*Damage](err)
 		if !isDamage {

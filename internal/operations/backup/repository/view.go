@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // View is a read-only store that shows files of a backup at their original locations.
@@ -63,7 +63,7 @@ func (v *View) Read(ctx context.Context, location string) (data []byte, _ error)
 		return nil, err
 	}
 
-	err = v.repo.Extract(ctx, f, new(tiermove.Progress), func(content io.Reader) (err error) {
+	err = v.repo.Extract(ctx, f, new(tablecopy.Progress), func(content io.Reader) (err error) {
 		data, err = io.ReadAll(content)
 		return err
 	})

@@ -13,7 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 // Writer adds one backup to a repository, which no other may be writing to. Has, Copy and Add are safe for concurrent
@@ -24,7 +24,7 @@ type Writer struct {
 	Written  int64     // bytes
 
 	repo     *Repository
-	progress *tiermove.Progress
+	progress *tablecopy.Progress
 	ids      []string         // of the intact manifests, oldest first
 	lastUse  map[string]int   // by object: the index in ids of the last backup that has it
 	listed   map[string]int64 // the objects' sizes when the Writer began
@@ -39,7 +39,7 @@ type Writer struct {
 }
 
 // NewWriter reads what a repository has.
-func NewWriter(ctx context.Context, r *Repository, p *tiermove.Progress) (*Writer, error) {
+func NewWriter(ctx context.Context, r *Repository, p *tablecopy.Progress) (*Writer, error) {
 	w := &Writer{
 		repo: r, progress: p, lastUse: map[string]int{}, copies: map[string]File{},
 		archived: map[string]bool{}, renamed: map[string]string{}, pieceBytes: pieceBytes,
@@ -109,7 +109,7 @@ func (w *Writer) list(ctx context.Context) (objects []objstore.Object, _ error) 
 }
 
 // Has returns the entry of a file that needs no copying.
-func (w *Writer) Has(f tiermove.File) (File, bool) {
+func (w *Writer) Has(f tablecopy.File) (File, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	entry, has := w.copies[w.objectFor(f)]
@@ -117,12 +117,12 @@ func (w *Writer) Has(f tiermove.File) (File, bool) {
 }
 
 // NeedsRoom reports whether Copy will add a file to the repository.
-func (w *Writer) NeedsRoom(f tiermove.File) bool { return w.listed[w.objectFor(f)] != f.Size }
+func (w *Writer) NeedsRoom(f tablecopy.File) bool { return w.listed[w.objectFor(f)] != f.Size }
 
-// Copy copies a file from a store. It returns tiermove.ErrChanged if the file is gone.
-func (w *Writer) Copy(ctx context.Context, source movestate.Place, f tiermove.File) error {
+// Copy copies a file from a store. It returns tablecopy.ErrChanged if the file is gone.
+func (w *Writer) Copy(ctx context.Context, source movestate.Place, f tablecopy.File) error {
 	object := w.objectFor(f)
-	content := tiermove.Stream(ctx, source, f.Name, f.Size)
+	content := tablecopy.Stream(ctx, source, f.Name, f.Size)
 	if w.NeedsRoom(f) || f.Size == 0 {
 		_, err := w.put(f.Name, object, content, func(content io.Reader) error {
 			return w.repo.Store.Put(ctx, w.repo.Folder+filesFolder+object, content)
@@ -176,7 +176,7 @@ func (w *Writer) Commit(ctx context.Context, m *Manifest) error {
 	}
 	for _, f := range m.allFiles() {
 		if !w.isListed(f) {
-			return w.repo.compare(f, 0, tiermove.ErrChanged)
+			return w.repo.compare(f, 0, tablecopy.ErrChanged)
 		}
 	}
 

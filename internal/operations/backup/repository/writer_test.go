@@ -16,7 +16,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 )
 
 func must(t *testing.T, err error) {
@@ -28,7 +28,7 @@ func must(t *testing.T, err error) {
 
 func newWriter(t *testing.T, r *Repository) *Writer {
 	t.Helper()
-	w, err := NewWriter(t.Context(), r, new(tiermove.Progress))
+	w, err := NewWriter(t.Context(), r, new(tablecopy.Progress))
 	must(t, err)
 	return w
 }
@@ -41,8 +41,8 @@ func backUp(t *testing.T, w *Writer, redis string, keep int) *Manifest {
 	must(t, os.WriteFile(filepath.Join(dir, "rows"), []byte("rows"), 0o600))
 	source, _ := movestate.Directory(ctx, objstore.FileLocation(dir)+"/")
 
-	data := tiermove.File{Name: "rows", Size: 4, Constant: true}
-	must(t, w.RemoveLeftovers(ctx, []tiermove.File{data}))
+	data := tablecopy.File{Name: "rows", Size: 4, Constant: true}
+	must(t, w.RemoveLeftovers(ctx, []tablecopy.File{data}))
 	if _, has := w.Has(data); !has {
 		must(t, w.Copy(ctx, source, data))
 	}
@@ -60,7 +60,7 @@ func backUp(t *testing.T, w *Writer, redis string, keep int) *Manifest {
 
 func expectWhole(t *testing.T, r *Repository, m *Manifest) {
 	t.Helper()
-	if damaged, err := r.Verify(t.Context(), m, new(tiermove.Progress)); len(damaged) > 0 || err != nil {
+	if damaged, err := r.Verify(t.Context(), m, new(tablecopy.Progress)); len(damaged) > 0 || err != nil {
 		t.Errorf("backup %s has the damage %v, %v", m.ID, damaged, err)
 	}
 }
@@ -78,7 +78,7 @@ func TestAFileLargerThanAnObjectIsStoredInPieces(t *testing.T) {
 		m := backUp(t, w, content, 2)
 
 		var got strings.Builder
-		must(t, r.Extract(ctx, m.Redis[0], new(tiermove.Progress), func(content io.Reader) error {
+		must(t, r.Extract(ctx, m.Redis[0], new(tablecopy.Progress), func(content io.Reader) error {
 			_, err := io.Copy(&got, content)
 			return err
 		}))
@@ -95,7 +95,7 @@ func TestAFileLargerThanAnObjectIsStoredInPieces(t *testing.T) {
 		t.Errorf("two backups of two pieces and one data file have the objects %v", objects)
 	}
 	must(t, r.Store.Delete(ctx, []string{r.Folder + filesFolder + previous.Redis[0].pieces()[1].object}))
-	if damaged, err := r.Verify(ctx, previous, new(tiermove.Progress)); len(damaged) != 1 || err != nil {
+	if damaged, err := r.Verify(ctx, previous, new(tablecopy.Progress)); len(damaged) != 1 || err != nil {
 		t.Errorf("without a piece, the backup has the damage %v, %v", damaged, err)
 	}
 }
@@ -200,7 +200,7 @@ func TestANewBackupSharesNoArchivedCopy(t *testing.T) {
 				b.transition(filesFolder, class, false)
 				expectWhole(t, r, backUp(t, newWriter(t, r), "redis", 3))
 			}
-			if damaged, err := r.Verify(t.Context(), old, new(tiermove.Progress)); len(damaged) > 0 || !errors.Is(err, objstore.ErrArchived) {
+			if damaged, err := r.Verify(t.Context(), old, new(tablecopy.Progress)); len(damaged) > 0 || !errors.Is(err, objstore.ErrArchived) {
 				t.Errorf("the archived backup has the damage %v, %v", damaged, err)
 			}
 
@@ -232,7 +232,7 @@ func TestAnArchivedManifestStopsABackupWithAdvice(t *testing.T) {
 	backUp(t, newWriter(t, r), "redis", 1)
 	b.transition(manifestsFolder, "GLACIER", false)
 
-	_, err := NewWriter(t.Context(), r, new(tiermove.Progress))
+	_, err := NewWriter(t.Context(), r, new(tablecopy.Progress))
 	if !errors.Is(err, objstore.ErrArchived) || !strings.Contains(err.Error(), "lifecycle rule") {
 		t.Errorf("got %v", err)
 	}

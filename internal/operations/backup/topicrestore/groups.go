@@ -15,7 +15,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/share/sharestore"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
@@ -43,7 +43,7 @@ func (r *Restore) restoreGroups(ctx context.Context) error {
 	}
 
 	var mu sync.Mutex
-	err = tiermove.ForEach(ctx, names, func(ctx context.Context, name string) error {
+	err = tablecopy.ForEach(ctx, names, func(ctx context.Context, name string) error {
 		restored, warning, err := r.restoreGroup(ctx, name)
 		if err != nil {
 			return fmt.Errorf("restore group %q: %w", name, err)

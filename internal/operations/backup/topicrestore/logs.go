@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/l0"
@@ -22,7 +22,7 @@ func (r *Restore) copyLogs(ctx context.Context) error {
 	from, to := r.openBackupLogs(), r.openTargetLogs()
 	defer from.Close(ctx) // The backup's Redis is thrown away.
 
-	err := tiermove.ForEach(ctx, r.source.logs, func(ctx context.Context, l sourceLog) error {
+	err := tablecopy.ForEach(ctx, r.source.logs, func(ctx context.Context, l sourceLog) error {
 		c := &logCopy{Restore: r, from: from, to: to, log: l, ref: refOf(r.topic, l.ref.Partition)}
 		if err := c.run(ctx); err != nil {
 			return fmt.Errorf("restore partition %d: %w", l.ref.Partition, err)
@@ -69,7 +69,7 @@ func (r *Restore) openLogs(c Cluster, d partition.Dependencies) *partition.Manag
 // confirmLogs checks that the logs are whole, and waits until no failover can change that.
 func (r *Restore) confirmLogs(ctx context.Context) error {
 	client := cmp.Or(r.Target.MessagesRestorer, r.Target.Metadata).Redis
-	err := tiermove.ForEach(ctx, r.source.logs, func(ctx context.Context, l sourceLog) error {
+	err := tablecopy.ForEach(ctx, r.source.logs, func(ctx context.Context, l sourceLog) error {
 		ref := refOf(r.topic, l.ref.Partition)
 		keys := r.Target.keys(ref)
 		return redisconn.Durably(ctx, client, keys.Stream, func() error {

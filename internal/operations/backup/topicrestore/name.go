@@ -10,7 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
@@ -119,7 +119,7 @@ func (r *Restore) discard(ctx context.Context) error {
 	}
 
 	// The worker may take a minute, and Redis may be short of memory.
-	return tiermove.ForEach(ctx, r.source.logs, func(ctx context.Context, l sourceLog) error {
+	return tablecopy.ForEach(ctx, r.source.logs, func(ctx context.Context, l sourceLog) error {
 		ref := refOf(r.topic, l.ref.Partition)
 		return r.Target.Messages.Delete(ctx, r.Target.keys(ref), ref.TopicID())
 	})

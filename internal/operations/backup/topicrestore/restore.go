@@ -17,7 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/operations/backup/repository"
 	"github.com/korvet-io/korvet/internal/operations/recovery"
-	"github.com/korvet-io/korvet/internal/operations/tiermove"
+	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )
 
@@ -47,12 +47,12 @@ type Restore struct {
 	Backup   Cluster
 	View     *repository.View
 	Target   Cluster
-	Progress *tiermove.Progress
+	Progress *tablecopy.Progress
 
 	source *source
 	record *metadata.TopicRestore
-	topic  *metadata.Topic       // as it will be created
-	table  *tiermove.TableImport // nil without a table
+	topic  *metadata.Topic        // as it will be created
+	table  *tablecopy.TableImport // nil without a table
 	result Result
 }
 
@@ -163,7 +163,7 @@ func (r *Restore) copyTable(ctx context.Context) error {
 		return err
 	}
 
-	r.table = &tiermove.TableImport{
+	r.table = &tablecopy.TableImport{
 		Source: r.Backup.Store, Target: r.Target.Store,
 		Table: r.source.table, Location: r.record.Table(r.Target.Store.Folder).Location,
 		Identity: relocation.Identity{

@@ -1,4 +1,4 @@
-package tiermove
+package tablecopy
 
 import (
 	"bytes"

@@ -14,7 +14,6 @@
 //	salvage       repairs a table whose files are missing
 //	enginecommit  applies a query engine's commit, once validate has accepted it
 //	overlay       shows a table together with records that are not committed
-//	relocation    translates a table for another location
 //
 // The jobs share manifest, which describes files, scan, which reads their rows, rewrite, which writes those rows to new
 // files, and snapshot, which lists files in a new snapshot. None of those four commits. Package clustering

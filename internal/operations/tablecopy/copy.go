@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 )
@@ -124,7 +123,7 @@ func (c *Copier) isVerified(f *file, present listing) bool {
 		compared, _ := c.compared.Load(f.name)
 		return compared == f.listed
 	}
-	return f.role > relocation.RoleData || existing.Size == f.listed.Size
+	return f.role > RoleData || existing.Size == f.listed.Size
 }
 
 // exists confirms a file that the target lists, once in a run. The listing may still show a canceled move's copy.
@@ -172,7 +171,7 @@ func (c *Copier) copyOrSkip(ctx context.Context, p *Plan, f *file, present listi
 
 // copy makes sure that the target has a file's translation.
 func (c *Copier) copy(ctx context.Context, p *Plan, f *file, present listing) error {
-	if c.Link != nil && f.role <= relocation.RoleData {
+	if c.Link != nil && f.role <= RoleData {
 		f.size = f.listed.Size
 		f.copied = true
 		return c.Link(f.name)
@@ -224,7 +223,7 @@ func (c *Copier) checkSource(ctx context.Context, f *file, sum uint32) (err erro
 		return nil
 	}
 
-	if f.role > relocation.RoleData {
+	if f.role > RoleData {
 		sum, err = checksum(openObject(ctx, c.Source, f.sourceName(), f.listed.Size))
 		if err != nil {
 			return err
@@ -245,11 +244,11 @@ func (c *Copier) targetHas(ctx context.Context, f *file, want uint32) (bool, err
 func (c *Copier) translate(ctx context.Context, p *Plan, f *file) (content, error) {
 	original := openObject(ctx, c.Source, f.sourceName(), f.listed.Size)
 	switch f.role {
-	case relocation.RoleStatistics, relocation.RoleData:
+	case RoleStatistics, RoleData:
 		return original, nil
 	case roleChain:
 		return bytes.NewReader(f.content), nil
-	case relocation.RoleDeletes:
+	case RoleDeletes:
 		var translated bytes.Buffer
 		err := f.table.MappingOf(f.listed.Location).PositionDeletes(&translated, original, original.Size())
 		return bytes.NewReader(translated.Bytes()), err
@@ -259,10 +258,10 @@ func (c *Copier) translate(ctx context.Context, p *Plan, f *file) (content, erro
 	if err != nil {
 		return nil, err
 	}
-	translated, err := f.table.List(f.role, data, func(location string, role relocation.Role) (int64, error) {
+	translated, err := f.table.List(f.role, data, func(location string, role Role) (int64, error) {
 		name, _ := f.table.nameOf(location) // the planner has checked it
 		child := p.files[name]
-		if child != nil && role == relocation.RoleData && (child.waived || c.AllowGaps) {
+		if child != nil && role == RoleData && (child.waived || c.AllowGaps) {
 			return 0, nil // The length of a data file does not change.
 		}
 		if child == nil || !child.copied {

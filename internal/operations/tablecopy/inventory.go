@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
@@ -37,8 +36,8 @@ func (p *Plan) Files() (files []File) {
 		extension := path.Ext(name)
 		files = append(files, File{
 			Name: name, Size: f.listed.Size, Modified: f.listed.Modified, Missing: f.missing,
-			Needed: f.current, History: !f.current && f.isOfTable() && f.role != relocation.RoleStatistics,
-			Constant: f.role == relocation.RoleData && (extension == ".parquet" || extension == ".l0"),
+			Needed: f.current, History: !f.current && f.isOfTable() && f.role != RoleStatistics,
+			Constant: f.role == RoleData && (extension == ".parquet" || extension == ".l0"),
 		})
 	}
 	return files
@@ -58,7 +57,7 @@ func (pl *Planner) List(ctx context.Context) ([]File, error) {
 // names of the tables' folders as keys, and the versions are in order.
 func (pl *Planner) ListSince(ctx context.Context, since map[string]int64) ([]File, map[string][]Version, error) {
 	versions := map[string][]Version{}
-	pl.addMore = func(ctx context.Context, p *Plan, t *table, found *remote.Found) error {
+	pl.addMore = func(ctx context.Context, p *Plan, t *translation, found *remote.Found) error {
 		folder := path.Base(found.Location)
 		return eachVersion(ctx, found, since[folder], func(s *tables.State) error {
 			name, _ := t.nameOf(s.MetadataLocation()) // It lies in the table's folder.
@@ -66,7 +65,7 @@ func (pl *Planner) ListSince(ctx context.Context, since map[string]int64) ([]Fil
 			pl.mu.Lock()
 			defer pl.mu.Unlock()
 			versions[folder] = append([]Version{{s.Version(), name, s.Ends, s.TopicVersion()}}, versions[folder]...)
-			p.add(file{name: name, role: relocation.RoleData, table: t, current: true})
+			p.add(file{name: name, role: RoleData, table: t, current: true})
 			return p.addRoots(t, s)
 		})
 	}

@@ -7,19 +7,18 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
 // roleChain is a table's metadata file or version hint. They are written last, so that no half table appears.
-const roleChain = relocation.RoleHiddenList + 1
+const roleChain = RoleHiddenList + 1
 
 // file is an object that the target must have.
 type file struct {
 	name    string // below the namespace's folder in the target
-	role    relocation.Role
-	table   *table          // nil for backups, schemas and other objects beside the tables
+	role    Role
+	table   *translation    // nil for backups, schemas and other objects beside the tables
 	listed  objstore.Object // in the source
 	content []byte          // only with roleChain
 	current bool            // the table's present rows depend on it
@@ -40,15 +39,15 @@ func (f *file) sourceName() string {
 	return f.table.renamed.Replace(f.name)
 }
 
-// table translates one table.
-type table struct {
-	*relocation.Relocation
+// translation translates one table.
+type translation struct {
+	*Relocation
 	targetFolder string
 	renamed      *strings.Replacer // turns the target's name for the table's folder into the source's; may be nil
 }
 
 // nameOf returns the name of a file that the table refers to. It refuses one outside the table's folders.
-func (t *table) nameOf(location string) (string, error) {
+func (t *translation) nameOf(location string) (string, error) {
 	translated, err := t.MappingOf(location).Path(location)
 	return strings.TrimPrefix(translated, t.targetFolder), err
 }
@@ -56,7 +55,7 @@ func (t *table) nameOf(location string) (string, error) {
 // reference is a file that a manifest or a list names. Successive manifests repeat most of them, so they are interned.
 type reference struct {
 	name string
-	role relocation.Role
+	role Role
 }
 
 // Plan is the files that the target must have. Of a table, those are the files of its current version with all its
@@ -78,18 +77,18 @@ func (p *Plan) add(f file) {
 }
 
 // addRoots adds the files that a version of a table names.
-func (p *Plan) addRoots(t *table, s *tables.State) error {
-	for location, role := range relocation.Roots(s) {
+func (p *Plan) addRoots(t *translation, s *tables.State) error {
+	for location, role := range Roots(s) {
 		name, err := t.nameOf(location)
 		if err != nil {
 			return err
 		}
-		p.add(file{name: name, role: role, table: t, current: relocation.IsCurrentRoot(s, location)})
+		p.add(file{name: name, role: role, table: t, current: IsCurrentRoot(s, location)})
 	}
 	return nil
 }
 
-func (p *Plan) withRole(role relocation.Role) (files []*file) {
+func (p *Plan) withRole(role Role) (files []*file) {
 	for _, f := range p.files {
 		if f.role == role && !f.missing {
 			files = append(files, f)
@@ -119,7 +118,7 @@ func (p *Plan) MissingFromTables() []string { return p.missing((*file).isOfTable
 // missing returns the names of the selected files that the source lacks.
 func (p *Plan) missing(selects func(*file) bool) (names []string) {
 	for name, f := range p.files {
-		if f.missing && f.role != relocation.RoleStatistics && selects(f) {
+		if f.missing && f.role != RoleStatistics && selects(f) {
 			names = append(names, name)
 		}
 	}
@@ -136,7 +135,7 @@ func (p *Plan) waiveOldSnapshots() {
 
 // checkComplete returns ErrMissing for a file that is missing and not waived. allowGaps excuses data files.
 func (p *Plan) checkComplete(allowGaps bool) error {
-	needed := p.missing(func(f *file) bool { return !f.waived && (!allowGaps || f.role != relocation.RoleData) })
+	needed := p.missing(func(f *file) bool { return !f.waived && (!allowGaps || f.role != RoleData) })
 	if len(needed) > 0 {
 		return fmt.Errorf("%w: %q", ErrMissing, slices.Min(needed))
 	}
@@ -152,7 +151,7 @@ func (p *Plan) addListing(objects listing) {
 	for name := range objects {
 		folder := topFolder(name)
 		if folder != "" && !remote.MayHoldTable(folder) && !slices.Contains(unlistedFolders, folder) {
-			p.add(file{name: name, role: relocation.RoleData})
+			p.add(file{name: name, role: RoleData})
 		}
 	}
 	p.noteListed(objects)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/salvage"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
@@ -29,7 +28,7 @@ type Planner struct {
 	source       movestate.Place
 	targetFolder string
 	// addMore can add further files of a table to a plan. It may be nil.
-	addMore func(context.Context, *Plan, *table, *remote.Found) error
+	addMore func(context.Context, *Plan, *translation, *remote.Found) error
 
 	mu         sync.Mutex // guards references and the plan that is being made
 	references map[string][]unique.Handle[reference]
@@ -85,7 +84,7 @@ func (pl *Planner) addTable(ctx context.Context, p *Plan, folder string, withMet
 		return nil
 	}
 
-	t := &table{Relocation: relocation.New(found.Location, pl.targetFolder+folder), targetFolder: pl.targetFolder}
+	t := &translation{Relocation: New(found.Location, pl.targetFolder+folder), targetFolder: pl.targetFolder}
 	if err == nil {
 		err = pl.addVersion(p, t, found.State, withMetadata)
 	}
@@ -98,7 +97,7 @@ func (pl *Planner) addTable(ctx context.Context, p *Plan, folder string, withMet
 	return nil
 }
 
-func (pl *Planner) addVersion(p *Plan, t *table, state *tables.State, withMetadata bool) error {
+func (pl *Planner) addVersion(p *Plan, t *translation, state *tables.State, withMetadata bool) error {
 	metadata, err := t.Chain(state) // in every pass, so that a refusal comes before the cluster is stopped
 	if err != nil {
 		return err
@@ -121,7 +120,7 @@ func (pl *Planner) addVersion(p *Plan, t *table, state *tables.State, withMetada
 
 // expandAll adds the files that the plan's lists and manifests name, directly or not.
 func (pl *Planner) expandAll(ctx context.Context, p *Plan) (err error) {
-	for role := relocation.RoleHiddenList; role >= relocation.RoleManifest && err == nil; role-- {
+	for role := RoleHiddenList; role >= RoleManifest && err == nil; role-- {
 		err = ForEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error { return pl.expand(ctx, p, f) })
 	}
 	return err
@@ -159,7 +158,7 @@ func (pl *Planner) readReferences(ctx context.Context, f *file) (references []un
 		return nil, err
 	}
 
-	_, err = f.table.List(f.role, data, func(location string, role relocation.Role) (int64, error) {
+	_, err = f.table.List(f.role, data, func(location string, role Role) (int64, error) {
 		name, err := f.table.nameOf(location)
 		references = append(references, unique.Make(reference{name, role}))
 		return 0, err

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
@@ -17,7 +16,7 @@ type TableImport struct {
 	Source, Target movestate.Place
 	Table          *remote.Found // in Source
 	Location       string        // of the copy, in Target
-	Identity       relocation.Identity
+	Identity       Identity
 	// CheckRun precedes each file, and stops the import with its error.
 	CheckRun func(context.Context) error
 	Check    func(name string, checksum uint32) error // as in CopyOptions
@@ -60,8 +59,8 @@ func (i *TableImport) Publish(ctx context.Context) error {
 }
 
 func (i *TableImport) plan(ctx context.Context) (*Plan, error) {
-	t := &table{
-		Relocation: relocation.New(i.Table.Location, i.Location), targetFolder: i.Target.Folder,
+	t := &translation{
+		Relocation: New(i.Table.Location, i.Location), targetFolder: i.Target.Folder,
 		renamed: strings.NewReplacer(path.Base(i.Location), path.Base(i.Table.Location)),
 	}
 	t.Identity = &i.Identity

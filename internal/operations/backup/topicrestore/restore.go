@@ -12,7 +12,6 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/relocation"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore/movestate"
 	"github.com/korvet-io/korvet/internal/operations/backup/repository"
@@ -166,7 +165,7 @@ func (r *Restore) copyTable(ctx context.Context) error {
 	r.table = &tablecopy.TableImport{
 		Source: r.Backup.Store, Target: r.Target.Store,
 		Table: r.source.table, Location: r.record.Table(r.Target.Store.Folder).Location,
-		Identity: relocation.Identity{
+		Identity: tablecopy.Identity{
 			UUID: uuid.NewString(), Topic: tables.Incarnation{Topic: r.Name, ID: r.topic.ID.String()}, Properties: properties,
 		},
 		CheckRun: r.checkRecord, Check: r.View.Check, Progress: r.Progress,

@@ -1,4 +1,4 @@
-package relocation
+package tablecopy
 
 import (
 	"encoding/json"

@@ -123,7 +123,7 @@ func (c *Copier) isVerified(f *file, present listing) bool {
 		compared, _ := c.compared.Load(f.name)
 		return compared == f.listed
 	}
-	return f.role > RoleData || existing.Size == f.listed.Size
+	return f.role > roleData || existing.Size == f.listed.Size
 }
 
 // exists confirms a file that the target lists, once in a run. The listing may still show a canceled move's copy.
@@ -171,7 +171,7 @@ func (c *Copier) copyOrSkip(ctx context.Context, p *Plan, f *file, present listi
 
 // copy makes sure that the target has a file's translation.
 func (c *Copier) copy(ctx context.Context, p *Plan, f *file, present listing) error {
-	if c.Link != nil && f.role <= RoleData {
+	if c.Link != nil && f.role <= roleData {
 		f.size = f.listed.Size
 		f.copied = true
 		return c.Link(f.name)
@@ -223,7 +223,7 @@ func (c *Copier) checkSource(ctx context.Context, f *file, sum uint32) (err erro
 		return nil
 	}
 
-	if f.role > RoleData {
+	if f.role > roleData {
 		sum, err = checksum(openObject(ctx, c.Source, f.sourceName(), f.listed.Size))
 		if err != nil {
 			return err
@@ -244,13 +244,13 @@ func (c *Copier) targetHas(ctx context.Context, f *file, want uint32) (bool, err
 func (c *Copier) translate(ctx context.Context, p *Plan, f *file) (content, error) {
 	original := openObject(ctx, c.Source, f.sourceName(), f.listed.Size)
 	switch f.role {
-	case RoleStatistics, RoleData:
+	case roleStatistics, roleData:
 		return original, nil
 	case roleChain:
 		return bytes.NewReader(f.content), nil
-	case RoleDeletes:
+	case roleDeletes:
 		var translated bytes.Buffer
-		err := f.table.MappingOf(f.listed.Location).PositionDeletes(&translated, original, original.Size())
+		err := f.table.mappingOf(f.listed.Location).PositionDeletes(&translated, original, original.Size())
 		return bytes.NewReader(translated.Bytes()), err
 	}
 
@@ -258,10 +258,10 @@ func (c *Copier) translate(ctx context.Context, p *Plan, f *file) (content, erro
 	if err != nil {
 		return nil, err
 	}
-	translated, err := f.table.List(f.role, data, func(location string, role Role) (int64, error) {
+	translated, err := f.table.translateList(f.role, data, func(location string, role fileRole) (int64, error) {
 		name, _ := f.table.nameOf(location) // the planner has checked it
 		child := p.files[name]
-		if child != nil && role == RoleData && (child.waived || c.AllowGaps) {
+		if child != nil && role == roleData && (child.waived || c.AllowGaps) {
 			return 0, nil // The length of a data file does not change.
 		}
 		if child == nil || !child.copied {

@@ -36,8 +36,8 @@ func (p *Plan) Files() (files []File) {
 		extension := path.Ext(name)
 		files = append(files, File{
 			Name: name, Size: f.listed.Size, Modified: f.listed.Modified, Missing: f.missing,
-			Needed: f.current, History: !f.current && f.isOfTable() && f.role != RoleStatistics,
-			Constant: f.role == RoleData && (extension == ".parquet" || extension == ".l0"),
+			Needed: f.current, History: !f.current && f.isOfTable() && f.role != roleStatistics,
+			Constant: f.role == roleData && (extension == ".parquet" || extension == ".l0"),
 		})
 	}
 	return files
@@ -65,7 +65,7 @@ func (pl *Planner) ListSince(ctx context.Context, since map[string]int64) ([]Fil
 			pl.mu.Lock()
 			defer pl.mu.Unlock()
 			versions[folder] = append([]Version{{s.Version(), name, s.Ends, s.TopicVersion()}}, versions[folder]...)
-			p.add(file{name: name, role: RoleData, table: t, current: true})
+			p.add(file{name: name, role: roleData, table: t, current: true})
 			return p.addRoots(t, s)
 		})
 	}

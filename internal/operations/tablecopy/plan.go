@@ -11,13 +11,10 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
-// roleChain is a table's metadata file or version hint. They are written last, so that no half table appears.
-const roleChain = RoleHiddenList + 1
-
 // file is an object that the target must have.
 type file struct {
 	name    string // below the namespace's folder in the target
-	role    Role
+	role    fileRole
 	table   *translation    // nil for backups, schemas and other objects beside the tables
 	listed  objstore.Object // in the source
 	content []byte          // only with roleChain
@@ -39,23 +36,10 @@ func (f *file) sourceName() string {
 	return f.table.renamed.Replace(f.name)
 }
 
-// translation translates one table.
-type translation struct {
-	*Relocation
-	targetFolder string
-	renamed      *strings.Replacer // turns the target's name for the table's folder into the source's; may be nil
-}
-
-// nameOf returns the name of a file that the table refers to. It refuses one outside the table's folders.
-func (t *translation) nameOf(location string) (string, error) {
-	translated, err := t.MappingOf(location).Path(location)
-	return strings.TrimPrefix(translated, t.targetFolder), err
-}
-
 // reference is a file that a manifest or a list names. Successive manifests repeat most of them, so they are interned.
 type reference struct {
 	name string
-	role Role
+	role fileRole
 }
 
 // Plan is the files that the target must have. Of a table, those are the files of its current version with all its
@@ -78,17 +62,17 @@ func (p *Plan) add(f file) {
 
 // addRoots adds the files that a version of a table names.
 func (p *Plan) addRoots(t *translation, s *tables.State) error {
-	for location, role := range Roots(s) {
+	for location, role := range rootsOf(s) {
 		name, err := t.nameOf(location)
 		if err != nil {
 			return err
 		}
-		p.add(file{name: name, role: role, table: t, current: IsCurrentRoot(s, location)})
+		p.add(file{name: name, role: role, table: t, current: isCurrentRoot(s, location)})
 	}
 	return nil
 }
 
-func (p *Plan) withRole(role Role) (files []*file) {
+func (p *Plan) withRole(role fileRole) (files []*file) {
 	for _, f := range p.files {
 		if f.role == role && !f.missing {
 			files = append(files, f)
@@ -118,7 +102,7 @@ func (p *Plan) MissingFromTables() []string { return p.missing((*file).isOfTable
 // missing returns the names of the selected files that the source lacks.
 func (p *Plan) missing(selects func(*file) bool) (names []string) {
 	for name, f := range p.files {
-		if f.missing && f.role != RoleStatistics && selects(f) {
+		if f.missing && f.role != roleStatistics && selects(f) {
 			names = append(names, name)
 		}
 	}
@@ -135,7 +119,7 @@ func (p *Plan) waiveOldSnapshots() {
 
 // checkComplete returns ErrMissing for a file that is missing and not waived. allowGaps excuses data files.
 func (p *Plan) checkComplete(allowGaps bool) error {
-	needed := p.missing(func(f *file) bool { return !f.waived && (!allowGaps || f.role != RoleData) })
+	needed := p.missing(func(f *file) bool { return !f.waived && (!allowGaps || f.role != roleData) })
 	if len(needed) > 0 {
 		return fmt.Errorf("%w: %q", ErrMissing, slices.Min(needed))
 	}
@@ -151,7 +135,7 @@ func (p *Plan) addListing(objects listing) {
 	for name := range objects {
 		folder := topFolder(name)
 		if folder != "" && !remote.MayHoldTable(folder) && !slices.Contains(unlistedFolders, folder) {
-			p.add(file{name: name, role: RoleData})
+			p.add(file{name: name, role: roleData})
 		}
 	}
 	p.noteListed(objects)

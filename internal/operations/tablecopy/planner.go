@@ -84,7 +84,7 @@ func (pl *Planner) addTable(ctx context.Context, p *Plan, folder string, withMet
 		return nil
 	}
 
-	t := &translation{Relocation: New(found.Location, pl.targetFolder+folder), targetFolder: pl.targetFolder}
+	t := newTranslation(found.Location, pl.targetFolder+folder, pl.targetFolder)
 	if err == nil {
 		err = pl.addVersion(p, t, found.State, withMetadata)
 	}
@@ -98,7 +98,7 @@ func (pl *Planner) addTable(ctx context.Context, p *Plan, folder string, withMet
 }
 
 func (pl *Planner) addVersion(p *Plan, t *translation, state *tables.State, withMetadata bool) error {
-	metadata, err := t.Chain(state) // in every pass, so that a refusal comes before the cluster is stopped
+	metadata, err := t.chainFiles(state) // in every pass, so that a refusal comes before the cluster is stopped
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (pl *Planner) addVersion(p *Plan, t *translation, state *tables.State, with
 
 // expandAll adds the files that the plan's lists and manifests name, directly or not.
 func (pl *Planner) expandAll(ctx context.Context, p *Plan) (err error) {
-	for role := RoleHiddenList; role >= RoleManifest && err == nil; role-- {
+	for role := roleHiddenList; role >= roleManifest && err == nil; role-- {
 		err = ForEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error { return pl.expand(ctx, p, f) })
 	}
 	return err
@@ -158,7 +158,7 @@ func (pl *Planner) readReferences(ctx context.Context, f *file) (references []un
 		return nil, err
 	}
 
-	_, err = f.table.List(f.role, data, func(location string, role Role) (int64, error) {
+	_, err = f.table.translateList(f.role, data, func(location string, role fileRole) (int64, error) {
 		name, err := f.table.nameOf(location)
 		references = append(references, unique.Make(reference{name, role}))
 		return 0, err

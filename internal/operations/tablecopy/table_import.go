@@ -59,11 +59,9 @@ func (i *TableImport) Publish(ctx context.Context) error {
 }
 
 func (i *TableImport) plan(ctx context.Context) (*Plan, error) {
-	t := &translation{
-		Relocation: New(i.Table.Location, i.Location), targetFolder: i.Target.Folder,
-		renamed: strings.NewReplacer(path.Base(i.Location), path.Base(i.Table.Location)),
-	}
-	t.Identity = &i.Identity
+	t := newTranslation(i.Table.Location, i.Location, i.Target.Folder)
+	t.identity = &i.Identity
+	t.renamed = strings.NewReplacer(path.Base(i.Location), path.Base(i.Table.Location))
 
 	p := &Plan{files: map[string]*file{}}
 	pl := NewPlanner(i.Source, i.Target.Folder)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/apache/iceberg-go/table"
 
@@ -15,27 +16,32 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/snapshot"
 )
 
-// Role is what a file is to its table. A file refers only to files with lower roles.
-type Role int
+// fileRole is what a file is to its table. A file refers only to files with lower roles.
+type fileRole int
 
 // The roles. Files of the first two hold no paths.
 const (
-	RoleStatistics Role = iota // optional, and never read by korvet
-	RoleData
-	RoleDeletes
-	RoleManifest
-	RoleManifestList
-	RoleHiddenList
+	roleStatistics fileRole = iota // optional, and never read by korvet
+	roleData
+	roleDeletes
+	roleManifest
+	roleManifestList
+	roleHiddenList
+	roleChain // a metadata file or a version hint; they are written last, so that no half table appears
 )
 
-// Resolver is called for each file that another refers to. It returns the length of that file's copy.
-type Resolver func(location string, role Role) (int64, error)
+// resolver is called for each file that another refers to. It returns the length of that file's copy.
+type resolver func(location string, role fileRole) (int64, error)
 
-// Relocation translates a table for another location. It adds korvet's own files and properties to package rewritepaths.
-type Relocation struct {
+// translation turns the files of one table into those of its copy. Package rewritepaths translates Iceberg's files, and
+// this adds korvet's hidden files and table properties.
+type translation struct {
 	visible, hidden rewritepaths.Mapping
-	// Identity, if set, makes the translation a table of its own, which can exist beside the original.
-	Identity *Identity
+	targetFolder    string // the namespace's folder in the target
+
+	// Both are nil unless the copy is a table of its own, which can exist beside the original.
+	identity *Identity
+	renamed  *strings.Replacer // turns the target's name for the table's folder into the source's
 }
 
 // Identity tells a copy of a table from its original.
@@ -57,92 +63,99 @@ func (id *Identity) apply(properties map[string]string) {
 	delete(properties, tables.FenceProperty)
 }
 
-// New returns the translation between two locations of a table.
-func New(from, to string) *Relocation {
-	return &Relocation{
-		visible: rewritepaths.Mapping{From: from, To: to},
-		hidden:  rewritepaths.Mapping{From: manifest.HiddenFolder(from), To: manifest.HiddenFolder(to)},
+// newTranslation returns the translation between two locations of a table.
+func newTranslation(from, to, targetFolder string) *translation {
+	return &translation{
+		visible:      rewritepaths.Mapping{From: from, To: to},
+		hidden:       rewritepaths.Mapping{From: manifest.HiddenFolder(from), To: manifest.HiddenFolder(to)},
+		targetFolder: targetFolder,
 	}
 }
 
-// MappingOf returns the mapping for a file of the table, and for the paths in it.
-func (r *Relocation) MappingOf(location string) rewritepaths.Mapping {
-	if manifest.InFolder(r.hidden.From, location) {
-		return r.hidden
-	}
-	return r.visible
+// nameOf returns the name of a file that the table refers to. It refuses one outside the table's folders.
+func (t *translation) nameOf(location string) (string, error) {
+	translated, err := t.mappingOf(location).Path(location)
+	return strings.TrimPrefix(translated, t.targetFolder), err
 }
 
-// Roots returns the files that a state's metadata file refers to, except earlier versions.
-func Roots(s *tables.State) map[string]Role {
+// mappingOf returns the mapping for a file of the table, and for the paths in it.
+func (t *translation) mappingOf(location string) rewritepaths.Mapping {
+	if manifest.InFolder(t.hidden.From, location) {
+		return t.hidden
+	}
+	return t.visible
+}
+
+// rootsOf returns the files that a state's metadata file refers to, except earlier versions.
+func rootsOf(s *tables.State) map[string]fileRole {
 	m := s.Metadata()
-	roots := map[string]Role{}
+	roots := map[string]fileRole{}
 	for f := range m.Statistics() {
-		roots[f.StatisticsPath] = RoleStatistics
+		roots[f.StatisticsPath] = roleStatistics
 	}
 	for f := range m.PartitionStatistics() {
-		roots[f.StatisticsPath] = RoleStatistics
+		roots[f.StatisticsPath] = roleStatistics
 	}
 
 	for _, one := range m.Snapshots() {
-		roots[one.ManifestList] = RoleManifestList
+		roots[one.ManifestList] = roleManifestList
 	}
 	if list := s.Property(tables.HiddenProperty); list != "" {
-		roots[list] = RoleHiddenList
+		roots[list] = roleHiddenList
 	}
 	return roots
 }
 
-// IsCurrentRoot reports whether a state's rows depend on one of its Roots. The others serve only time travel and
+// isCurrentRoot reports whether a state's rows depend on one of its roots. The others serve only time travel and
 // engines.
-func IsCurrentRoot(s *tables.State, location string) bool {
+func isCurrentRoot(s *tables.State, location string) bool {
 	current := s.Metadata().CurrentSnapshot()
 	return location == s.Property(tables.HiddenProperty) || (current != nil && location == current.ManifestList)
 }
 
-// List translates a file that lists others: one with RoleManifest or above.
-func (r *Relocation) List(role Role, data []byte, resolve Resolver) ([]byte, error) {
-	as := func(role Role) rewritepaths.Sizer {
+// translateList translates a file that lists others: one with roleManifest or above.
+func (t *translation) translateList(role fileRole, data []byte, resolve resolver) ([]byte, error) {
+	as := func(role fileRole) rewritepaths.Sizer {
 		return func(location string) (int64, error) { return resolve(location, role) }
 	}
 
 	switch role {
-	case RoleManifest:
-		return r.visible.ManifestWith(data, as(RoleDeletes), func(location string) error {
-			_, err := resolve(location, RoleData)
+	case roleManifest:
+		return t.visible.ManifestWith(data, as(roleDeletes), func(location string) error {
+			_, err := resolve(location, roleData)
 			return err
 		})
-	case RoleManifestList:
-		return r.visible.ManifestList(data, as(RoleManifest))
+	case roleManifestList:
+		return t.visible.ManifestList(data, as(roleManifest))
 	}
-	return manifest.RelocateHidden(data, r.optionalPath, as(RoleData), as(RoleDeletes))
+	return manifest.RelocateHidden(data, t.optionalPath, as(roleData), as(roleDeletes))
 }
 
-func (r *Relocation) optionalPath(location string) (string, error) {
+func (t *translation) optionalPath(location string) (string, error) {
 	if location == "" {
 		return "", nil
 	}
-	return r.MappingOf(location).Path(location)
+	return t.mappingOf(location).Path(location)
 }
 
-// Chain returns the files, by new location, of a metadata chain that begins with a state. That version keeps its
+// chainFiles returns the files, by new location, of a metadata chain that begins with a state. That version keeps its
 // number and all its snapshots.
-func (r *Relocation) Chain(s *tables.State) (map[string][]byte, error) {
-	location, err := r.visible.Path(s.MetadataLocation())
+func (t *translation) chainFiles(s *tables.State) (map[string][]byte, error) {
+	location, err := t.visible.Path(s.MetadataLocation())
 	if err != nil {
 		return nil, err
 	}
-	metadata, err := r.metadata(s)
+	metadata, err := t.metadata(s)
 	if err != nil {
 		return nil, err
 	}
 
-	hint := r.visible.To + "/metadata/" + chain.HintFile
+	hint := t.visible.To + "/metadata/" + chain.HintFile
 	return map[string][]byte{location: metadata, hint: strconv.AppendInt(nil, s.Version(), 10)}, nil
 }
 
-func (r *Relocation) metadata(s *tables.State) ([]byte, error) {
-	properties, err := r.properties(s)
+func (t *translation) metadata(s *tables.State) ([]byte, error) {
+	properties, err := t.properties(s)
 	if err != nil {
 		return nil, err
 	}
@@ -152,9 +165,9 @@ func (r *Relocation) metadata(s *tables.State) ([]byte, error) {
 		return nil, err
 	}
 	changed := map[string]any{"properties": properties, "snapshots": uncounted(s), "metadata-log": []any{}}
-	if r.Identity != nil {
-		r.Identity.apply(properties)
-		changed["table-uuid"] = r.Identity.UUID
+	if t.identity != nil {
+		t.identity.apply(properties)
+		changed["table-uuid"] = t.identity.UUID
 	}
 	for name, value := range changed {
 		fields[name], err = json.Marshal(value)
@@ -167,17 +180,17 @@ func (r *Relocation) metadata(s *tables.State) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.visible.Metadata(raw)
+	return t.visible.Metadata(raw)
 }
 
 // properties translates the properties that hold a location. Engines cannot set any of them.
-func (r *Relocation) properties(s *tables.State) (_ map[string]string, err error) {
+func (t *translation) properties(s *tables.State) (_ map[string]string, err error) {
 	properties := maps.Clone(s.Metadata().Properties())
 	for _, name := range []string{tables.HiddenProperty, table.WriteDataPathKey, table.WriteMetadataPathKey} {
 		if properties[name] == "" {
 			continue
 		}
-		properties[name], err = r.optionalPath(properties[name])
+		properties[name], err = t.optionalPath(properties[name])
 		if err != nil {
 			return nil, err
 		}
@@ -193,7 +206,7 @@ func (r *Relocation) properties(s *tables.State) (_ map[string]string, err error
 		erasure.Stage = expunge.StageFiles
 	}
 	erasure.FirstCut = expunge.ErasureCut{} // Its times say nothing about the objects of another store.
-	erasure.CutVersion, err = r.optionalPath(erasure.CutVersion)
+	erasure.CutVersion, err = t.optionalPath(erasure.CutVersion)
 	maps.Copy(properties, erasure.Properties())
 	return properties, err
 }

@@ -100,7 +100,7 @@ func (c *Creator) run(ctx context.Context) (*Created, error) {
 	}
 	c.lease.change(func(t *metadata.BackupTarget) { t.Newest = m.Time })
 
-	created := &Created{Summary: m.Summary(), Location: c.Repository.Location, CopiedBytes: c.writer.Written}
+	created := &Created{Summary: m.Summary(), Location: c.Repository.Location, CopiedBytes: c.Progress.Written()}
 	removed, err := c.prune(ctx)
 	if err != nil {
 		c.Warn("the backup is whole, but earlier ones were not deleted: " + err.Error())

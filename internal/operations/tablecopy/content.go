@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"hash"
 	"hash/crc32"
 	"io"
 
@@ -59,11 +58,38 @@ func Stream(ctx context.Context, p movestate.Place, name string, size int64) io.
 	return stream(openObject(ctx, p, name, size))
 }
 
-// NewChecksum returns the checksum by which copies are compared, CRC-32C. Backups store it.
-func NewChecksum() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) }
+// Measure passes content to consume, and returns the size and the checksum of what that has read. The checksum is
+// CRC-32C, which backups store. Unless progress is nil, it counts the bytes as they are read.
+func Measure(content io.Reader, progress *Progress, consume func(io.Reader) error) (size int64, sum uint32, _ error) {
+	m := &meter{content: content, progress: progress}
+	err := consume(m)
+	return m.size, m.sum, err
+}
+
+// Discard is the consumer for content that is only measured.
+func Discard(content io.Reader) error {
+	_, err := io.Copy(io.Discard, content)
+	return err
+}
+
+type meter struct {
+	content  io.Reader
+	progress *Progress
+	size     int64
+	sum      uint32
+}
+
+func (m *meter) Read(p []byte) (int, error) {
+	n, err := m.content.Read(p)
+	m.size += int64(n)
+	m.sum = crc32.Update(m.sum, crc32.MakeTable(crc32.Castagnoli), p[:n])
+	if m.progress != nil {
+		m.progress.Advance(0, int64(n))
+	}
+	return n, err
+}
 
 func checksum(c content) (uint32, error) {
-	sum := NewChecksum()
-	_, err := io.Copy(sum, stream(c))
-	return sum.Sum32(), err
+	_, sum, err := Measure(stream(c), nil, Discard)
+	return sum, err
 }

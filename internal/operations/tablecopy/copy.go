@@ -204,17 +204,19 @@ func (c *Copier) write(ctx context.Context, f *file, content content, present li
 		}
 	}
 
-	want := NewChecksum()
-	if err := c.Target.Store.Put(ctx, c.Target.Folder+f.name, io.TeeReader(stream(content), want)); err != nil {
+	_, want, err := Measure(stream(content), nil, func(body io.Reader) error {
+		return c.Target.Store.Put(ctx, c.Target.Folder+f.name, body)
+	})
+	if err != nil {
 		return 0, err
 	}
 	c.Progress.Wrote(f.size)
 
-	has, err := c.targetHas(ctx, f, want.Sum32())
+	has, err := c.targetHas(ctx, f, want)
 	if err == nil && !has {
 		err = errors.New("the target returns other bytes than were written")
 	}
-	return want.Sum32(), err
+	return want, err
 }
 
 // checkSource applies CopyOptions.Check, given the checksum of a file's translation.

@@ -153,10 +153,9 @@ func (r *Repository) compare(f File, checksum uint32, readErr error) error {
 
 // Extract passes a file to consume, which must read all of it. If that was not the original, it returns a *Damage.
 func (r *Repository) Extract(ctx context.Context, f File, p *tablecopy.Progress, consume func(io.Reader) error) error {
-	content := newMeter(r.read(ctx, f), p)
-	err := consume(content)
+	_, checksum, err := tablecopy.Measure(r.read(ctx, f), p, consume)
 	p.Advance(1, 0)
-	return r.compare(f, content.sum.Sum32(), err)
+	return r.compare(f, checksum, err)
 }
 
 // Verify reads all files of a backup, and returns those that are damaged.
@@ -167,7 +166,7 @@ func (r *Repository) Verify(ctx context.Context, m *Manifest, p *tablecopy.Progr
 	var mu sync.Mutex
 	damaged := []*Damage{}
 	err := tablecopy.ForEach(ctx, files, func(ctx context.Context, f File) error {
-		err := r.Extract(ctx, f, p, discard)
+		err := r.Extract(ctx, f, p, tablecopy.Discard)
 		damage, isDamage := errors.AsType[*Damage](err)
 		if !isDamage {
 			return err

@@ -21,7 +21,6 @@ import (
 type Writer struct {
 	Previous *Manifest // the newest intact one, or nil
 	Damaged  []error   // of the manifests that cannot be decoded
-	Written  int64     // bytes
 
 	repo     *Repository
 	progress *tablecopy.Progress
@@ -34,7 +33,7 @@ type Writer struct {
 
 	pieceBytes int64
 
-	mu     sync.Mutex      // guards copies and Written
+	mu     sync.Mutex      // guards copies
 	copies map[string]File // by object: those that exist and have a checksum
 }
 
@@ -131,7 +130,7 @@ func (w *Writer) Copy(ctx context.Context, source movestate.Place, f tablecopy.F
 	}
 
 	// An interrupted run has stored the file. Writes are atomic, so only the checksum is missing.
-	_, err := w.measure(f.Name, object, content, discard)
+	_, err := w.measure(f.Name, object, content, tablecopy.Discard)
 	return err
 }
 
@@ -148,24 +147,21 @@ func (w *Writer) Add(ctx context.Context, name string, content io.Reader) (File,
 // put is measure for content that is written to the repository.
 func (w *Writer) put(name, object string, content io.Reader, store func(io.Reader) error) (File, error) {
 	entry, err := w.measure(name, object, content, store)
-
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.Written += entry.Size
+	w.progress.Wrote(entry.Size)
 	return entry, err
 }
 
 // measure records the size and the checksum of what consume reads.
 func (w *Writer) measure(name, object string, content io.Reader, consume func(io.Reader) error) (File, error) {
-	measured := newMeter(content, w.progress)
-	if err := consume(measured); err != nil {
+	size, checksum, err := tablecopy.Measure(content, w.progress, consume)
+	if err != nil {
 		return File{}, fmt.Errorf("copy %s: %w", name, err)
 	}
 	w.progress.Advance(1, 0)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.copies[object] = File{Name: name, Object: object, Size: measured.size, Checksum: measured.sum.Sum32()}
+	w.copies[object] = File{Name: name, Object: object, Size: size, Checksum: checksum}
 	return w.copies[object], nil
 }
 

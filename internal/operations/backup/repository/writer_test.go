@@ -208,8 +208,8 @@ func TestANewBackupSharesNoArchivedCopy(t *testing.T) {
 			for range 2 {
 				w := newWriter(t, r)
 				expectWhole(t, r, backUp(t, w, "redis", 1))
-				if w.Written != int64(len("redis")) {
-					t.Errorf("the next backup has copied %d bytes", w.Written)
+				if w.progress.Written() != int64(len("redis")) {
+					t.Errorf("the next backup has copied %d bytes", w.progress.Written())
 				}
 			}
 		})

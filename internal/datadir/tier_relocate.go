@@ -96,16 +96,16 @@ func (t *localTier) relocateNamespace(ctx context.Context, files objstore.Store,
 
 	log.Info("the tables were moved or copied: updating the paths in them", "from", arrival.To, "to", here.Folder)
 	next := t.location() + "/" + nextFolder + "/" + namespace + "/"
-	relocation := tablecopy.Import{
+	tier := tablecopy.TierImport{
 		Source:  movestate.Place{Store: objstore.Rebase(files, arrival.To, here.Folder), Folder: arrival.To},
 		Target:  movestate.Place{Store: objstore.Rebase(files, here.Folder, next), Folder: here.Folder},
 		Earlier: arrival.Former, ID: rand.Text(), Progress: new(tablecopy.Progress),
 	}
-	relocation.Link = func(name string) error { return linkObject(here.Folder+name, next+name) }
+	tier.Link = func(name string) error { return linkObject(here.Folder+name, next+name) }
 
-	_, err = relocation.Run(ctx)
+	_, err = tier.Run(ctx)
 	if err == nil {
-		err = linkUnlisted(ctx, here, relocation.Link)
+		err = linkUnlisted(ctx, here, tier.Link)
 	}
 	if err == nil {
 		err = t.exchange(namespace)

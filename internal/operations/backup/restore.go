@@ -23,14 +23,14 @@ type Restoration struct {
 	Repository *repository.Repository
 	Manifest   *repository.Manifest
 	Store      movestate.Place // the new remote tier; unused if the backup has none
-	ID         string          // as in tablecopy.Import
+	ID         string          // as in tablecopy.TierImport
 	// SkipDamaged leaves out the data files and L0 objects that are damaged, instead of failing.
 	SkipDamaged bool
 	Progress    *tablecopy.Progress
 }
 
-func (r *Restoration) newImport() *tablecopy.Import {
-	return &tablecopy.Import{
+func (r *Restoration) newImport() *tablecopy.TierImport {
+	return &tablecopy.TierImport{
 		Source: movestate.Place{Folder: r.Manifest.Folder}, Earlier: r.Manifest.Earlier,
 		Target: r.Store, ID: r.ID, Progress: r.Progress,
 	}

@@ -44,7 +44,7 @@ func (p *Plan) Files() (files []File) {
 }
 
 // List returns the files of the tables' current versions without their metadata files, and the objects beside them. It
-// is for a copy that leaves them untranslated, of which an Import can make a tier.
+// is for a copy that leaves them untranslated, of which a TierImport can make a tier.
 func (pl *Planner) List(ctx context.Context) ([]File, error) {
 	p, err := pl.Plan(ctx, false)
 	if err != nil {

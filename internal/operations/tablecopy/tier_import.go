@@ -13,13 +13,13 @@ import (
 var (
 	// ErrNotEmpty is a target that a cluster may be using.
 	ErrNotEmpty = errors.New("the store is not empty")
-	// ErrMissing is a file that the source of an Import lacks.
+	// ErrMissing is a file that the source of a TierImport lacks.
 	ErrMissing = errors.New("a file is missing")
 )
 
-// Import makes a tier from a copy of one, such as a backup or a renamed directory. The target records it as a move, so
-// that a Follower keeps the processes away from the original. The source is only read.
-type Import struct {
+// TierImport makes a tier from a copy of one, such as a backup or a renamed directory. The target records it as a move,
+// so that a tiermove.Follower keeps the processes away from the original. The source is only read.
+type TierImport struct {
 	// Source shows the copy at the original's folder, by which its tables refer to their files.
 	Source, Target movestate.Place
 	Earlier        []string // the folders from which the original had moved
@@ -29,13 +29,13 @@ type Import struct {
 	Progress *Progress
 }
 
-func (i *Import) move() *movestate.Move {
+func (i *TierImport) move() *movestate.Move {
 	former := append(slices.Clip(i.Earlier), i.Source.Folder)
 	return &movestate.Move{ID: i.ID, Former: former, To: i.Target.Folder, Imported: true}
 }
 
 // CheckTarget returns ErrNotEmpty unless the target is empty, or holds an import that no process can have used.
-func (i *Import) CheckTarget(ctx context.Context) error {
+func (i *TierImport) CheckTarget(ctx context.Context) error {
 	arriving, err := i.Target.Read(ctx, movestate.Arriving)
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (i *Import) CheckTarget(ctx context.Context) error {
 }
 
 // Run copies the tier, and opens the target. It returns the names of the files that AllowGaps has left out.
-func (i *Import) Run(ctx context.Context) (gaps []string, _ error) {
+func (i *TierImport) Run(ctx context.Context) (gaps []string, _ error) {
 	if err := i.claimTarget(ctx); err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (i *Import) Run(ctx context.Context) (gaps []string, _ error) {
 	return p.missing(func(f *file) bool { return !f.waived }), i.Target.Write(ctx, movestate.Opened, i.move())
 }
 
-func (i *Import) claimTarget(ctx context.Context) error {
+func (i *TierImport) claimTarget(ctx context.Context) error {
 	if err := i.CheckTarget(ctx); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (i *Import) claimTarget(ctx context.Context) error {
 }
 
 // checkOwner keeps two imports from both succeeding, after which two clusters would share the target.
-func (i *Import) checkOwner(ctx context.Context) error {
+func (i *TierImport) checkOwner(ctx context.Context) error {
 	arriving, err := i.Target.Read(ctx, movestate.Arriving)
 	if err == nil && (arriving == nil || arriving.ID != i.ID) {
 		return fmt.Errorf("another restore has taken %s over", i.Target.Folder)
@@ -104,7 +104,7 @@ func (i *Import) checkOwner(ctx context.Context) error {
 }
 
 // Redirect points a copy of the original's Redis at the target. No process then starts on it with another store.
-func (i *Import) Redirect(ctx context.Context, redis *metadata.Restorer) error {
+func (i *TierImport) Redirect(ctx context.Context, redis *metadata.Restorer) error {
 	former := i.move().Former
 	return redis.RecordMove(ctx, metadata.TierMove{Number: len(former), From: i.Source.Folder, To: i.Target.Folder}, former)
 }

@@ -1,6 +1,6 @@
-// Package tiermove moves a namespace's remote tier to another store. A Mover copies it and switches the stores, without
-// writing to Redis. In each process, a Follower then refuses the wrong store and updates the locations in Redis. See
-// docs/adr/moving-a-tier.md.
+// Package tiermove moves a namespace's remote tier to another store. A Mover claims both stores, copies the tier with
+// package tablecopy, and switches the stores, without writing to Redis. In each process, a Follower then refuses the
+// wrong store and updates the locations in Redis. See docs/adr/moving-a-tier.md.
 package tiermove
 
 import (

@@ -42,29 +42,26 @@ func (m *message) field(number protowire.Number) *protoField {
 	return m.high[number]
 }
 
-// protoKinds has the column type and the wire type of each kind of field.
-var protoKinds = map[protoreflect.Kind]struct {
-	kind datafile.Kind
-	wire protowire.Type
-}{
-	protoreflect.BoolKind:     {datafile.Bool, protowire.VarintType},
-	protoreflect.EnumKind:     {datafile.String, protowire.VarintType},
-	protoreflect.Int32Kind:    {datafile.Int, protowire.VarintType},
-	protoreflect.Sint32Kind:   {datafile.Int, protowire.VarintType},
-	protoreflect.Sfixed32Kind: {datafile.Int, protowire.Fixed32Type},
-	protoreflect.Uint32Kind:   {datafile.Long, protowire.VarintType},
-	protoreflect.Fixed32Kind:  {datafile.Long, protowire.Fixed32Type},
-	protoreflect.Int64Kind:    {datafile.Long, protowire.VarintType},
-	protoreflect.Sint64Kind:   {datafile.Long, protowire.VarintType},
-	protoreflect.Sfixed64Kind: {datafile.Long, protowire.Fixed64Type},
-	protoreflect.Uint64Kind:   {datafile.Decimal, protowire.VarintType},
-	protoreflect.Fixed64Kind:  {datafile.Decimal, protowire.Fixed64Type},
-	protoreflect.FloatKind:    {datafile.Float, protowire.Fixed32Type},
-	protoreflect.DoubleKind:   {datafile.Double, protowire.Fixed64Type},
-	protoreflect.StringKind:   {datafile.String, protowire.BytesType},
-	protoreflect.BytesKind:    {datafile.Binary, protowire.BytesType},
-	protoreflect.MessageKind:  {datafile.Struct, protowire.BytesType},
-	protoreflect.GroupKind:    {datafile.Struct, protowire.StartGroupType},
+// protoKinds has the column type of each kind of field.
+var protoKinds = map[protoreflect.Kind]datafile.Kind{
+	protoreflect.BoolKind:     datafile.Bool,
+	protoreflect.EnumKind:     datafile.String,
+	protoreflect.Int32Kind:    datafile.Int,
+	protoreflect.Sint32Kind:   datafile.Int,
+	protoreflect.Sfixed32Kind: datafile.Int,
+	protoreflect.Uint32Kind:   datafile.Long,
+	protoreflect.Fixed32Kind:  datafile.Long,
+	protoreflect.Int64Kind:    datafile.Long,
+	protoreflect.Sint64Kind:   datafile.Long,
+	protoreflect.Sfixed64Kind: datafile.Long,
+	protoreflect.Uint64Kind:   datafile.Decimal,
+	protoreflect.Fixed64Kind:  datafile.Decimal,
+	protoreflect.FloatKind:    datafile.Float,
+	protoreflect.DoubleKind:   datafile.Double,
+	protoreflect.StringKind:   datafile.String,
+	protoreflect.BytesKind:    datafile.Binary,
+	protoreflect.MessageKind:  datafile.Struct,
+	protoreflect.GroupKind:    datafile.Struct,
 }
 
 // uint64Digits is the precision of the decimal that holds an unsigned 64-bit integer.
@@ -117,8 +114,8 @@ func compileMessage(known map[protoreflect.MessageDescriptor]*message, d protore
 // compile prepares a field and returns its type.
 func (f *protoField) compile(known map[protoreflect.MessageDescriptor]*message, d protoreflect.FieldDescriptor) *Type {
 	*f = protoField{
-		index: d.Index(), number: d.Number(), kind: d.Kind(), wire: protoKinds[d.Kind()].wire,
-		element: primitive(protoKinds[d.Kind()].kind), repeated: d.IsList() || d.IsMap(), isMap: d.IsMap(),
+		index: d.Index(), number: d.Number(), kind: d.Kind(), wire: schema.WireType(d.Kind()),
+		element: primitive(protoKinds[d.Kind()]), repeated: d.IsList() || d.IsMap(), isMap: d.IsMap(),
 		implicit: !d.HasPresence() || d.ContainingMessage().IsMapEntry(),
 	}
 

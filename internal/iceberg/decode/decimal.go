@@ -3,12 +3,11 @@ package decode
 import (
 	"bytes"
 	"math"
-	"math/big"
 	"math/bits"
 	"strconv"
-	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/schema"
 )
 
 // maxDigits bounds the digits and the scale of a decimal that is kept as text.
@@ -79,33 +78,12 @@ func numericText(encoded *Type, interpret func(*datafile.Cell)) *Type {
 	return t
 }
 
-// decimalText returns a String cell with the digits of a decimal, whose unscaled value is in big-endian two's
-// complement. For example, the bytes 04 d2 (1234) with scale 2 give "12.34". A decimal beyond maxDigits is lost.
+// decimalText returns a String cell with the result of schema.AppendDecimal. A decimal beyond maxDigits is lost.
 func decimalText(unscaled []byte, scale int64) datafile.Cell {
 	if float64(len(unscaled))*8 > maxDigits*math.Log2(10)+8 || scale > maxDigits || scale < -maxDigits {
 		return lost
 	}
-	return datafile.Cell{Valid: true, Bytes: appendDecimal(nil, unscaled, int(scale))}
-}
-
-func appendDecimal(dst, unscaled []byte, scale int) []byte {
-	n := new(big.Int).SetBytes(unscaled)
-	if len(unscaled) > 0 && unscaled[0] >= 0x80 {
-		n.Sub(new(big.Int).Lsh(big.NewInt(1), uint(8*len(unscaled))), n)
-		dst = append(dst, '-')
-	}
-
-	digits := n.String()
-	if scale <= 0 {
-		if n.Sign() != 0 {
-			digits += strings.Repeat("0", -scale)
-		}
-		return append(dst, digits...)
-	}
-
-	digits = strings.Repeat("0", max(scale+1-len(digits), 0)) + digits
-	point := len(digits) - scale
-	return append(append(append(dst, digits[:point]...), '.'), digits[point:]...)
+	return datafile.Cell{Valid: true, Bytes: schema.AppendDecimal(nil, unscaled, int(scale))}
 }
 
 // parseDecimal converts a valid JSON number to a Decimal cell, which holds the unscaled value: 12.3 with scale 2 is

@@ -2,7 +2,6 @@ package decode
 
 import (
 	"encoding/base64"
-	"math"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -10,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
 )
 
@@ -108,12 +108,12 @@ func (v Value) appendPrimitive(dst []byte) []byte {
 	case datafile.Bool:
 		return strconv.AppendBool(dst, c.Int != 0)
 	case datafile.Float:
-		return appendFloat(dst, c.Float, 32)
+		return schema.AppendFloat(dst, c.Float, 32)
 	case datafile.Double:
-		return appendFloat(dst, c.Float, 64)
+		return schema.AppendFloat(dst, c.Float, 64)
 	case datafile.Decimal:
 		unscaled := c.Unscaled()
-		return appendDecimal(dst, unscaled[:], v.Type.Scale)
+		return schema.AppendDecimal(dst, unscaled[:], v.Type.Scale)
 	case datafile.String:
 		return appendQuoted(dst, c.Bytes)
 	case datafile.Binary:
@@ -128,15 +128,6 @@ func (v Value) appendPrimitive(dst []byte) []byte {
 		return time.UnixMicro(c.Int).UTC().AppendFormat(dst, `"2006-01-02T15:04:05.999999"`)
 	}
 	return strconv.AppendInt(dst, v.Cell.Int, 10)
-}
-
-// appendFloat writes an exponent only where JavaScript does, so that 1500000 has the same text in every numeric type.
-func appendFloat(dst []byte, f float64, bits int) []byte {
-	size := math.Abs(f)
-	if size != 0 && (size < 1e-6 || size >= 1e21) {
-		return strconv.AppendFloat(dst, f, 'e', -1, bits)
-	}
-	return strconv.AppendFloat(dst, f, 'f', -1, bits)
 }
 
 // appendQuoted appends valid UTF-8 as a JSON string.

@@ -6,6 +6,8 @@ import (
 	"math/big"
 	"strconv"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/schema"
 )
 
 // maxDecimalDigits bounds a decimal's scale and its bytes, since conversions take quadratic time.
@@ -99,10 +101,6 @@ func (w *jsonWriter) decimal(data []byte, scale int) bool {
 	if len(data) > maxDecimalDigits/3 || scale < 0 || scale > maxDecimalDigits/2 {
 		return false
 	}
-	n := new(big.Int).SetBytes(data)
-	if len(data) > 0 && data[0] >= 0x80 {
-		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(data))))
-	}
-	w.raw(new(big.Rat).SetFrac(n, powerOfTen(scale)).FloatString(scale))
+	w.out = schema.AppendDecimal(w.out, data, scale)
 	return true
 }

@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/korvet-io/korvet/internal/schema"
 )
 
 // jsonWriter appends JSON. Its user checks full after each value.
@@ -68,17 +70,15 @@ func (w *jsonWriter) bytes(data []byte) {
 func (w *jsonWriter) int(n int64) { w.out = strconv.AppendInt(w.out, n, 10) }
 
 func (w *jsonWriter) float(f float64, bits int) {
-	switch size := math.Abs(f); {
+	switch {
 	case math.IsNaN(f):
 		w.raw(`"NaN"`)
 	case math.IsInf(f, 1):
 		w.raw(`"Infinity"`)
 	case math.IsInf(f, -1):
 		w.raw(`"-Infinity"`)
-	case size != 0 && size < 1e-6, size >= 1e21:
-		w.out = strconv.AppendFloat(w.out, f, 'e', -1, bits)
 	default:
-		w.out = strconv.AppendFloat(w.out, f, 'f', -1, bits)
+		w.out = schema.AppendFloat(w.out, f, bits)
 	}
 }
 

@@ -132,7 +132,9 @@ func (r *Reader) Index(of schema.AvroKind, count int) (index int, ok bool) {
 	return int(n), r.err == nil
 }
 
-// Block is the header of a block of an array or a map. Its numbers may be false.
+// Block is the header of a block of an array or a map. Items and Size are what the data claims, and the Reader does not
+// check them. Corrupt data can claim far more than it holds, so a caller must not allocate by them, and must bound its
+// loop over the items.
 type Block struct {
 	Items uint64 // 0 after the last block
 	Sized bool   // the block states its size

@@ -34,11 +34,3 @@ func FetchOptions(partitionBytes int32, wait time.Duration) kafkaadmin.FetchOpti
 		Isolation: kafkaadmin.ReadCommitted, Bytes: MaxFetchBytes, PartitionBytes: partitionBytes, Wait: wait,
 	}
 }
-
-// Text returns a nullable string's value, or "".
-func Text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}

@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // NewTopic is a topic to create. It gets its cluster's default replication factor.
@@ -58,10 +60,10 @@ func (c *Cluster) CreateTopics(
 	for _, t := range resp.Topics {
 		values := map[string]string{}
 		for _, config := range t.Configs {
-			values[config.Name] = Text(config.Value)
+			values[config.Name] = pointer.OrZero(config.Value)
 		}
 		results[t.Topic] = CreateResult{
-			Err: kerr.ErrorForCode(t.ErrorCode), Message: Text(t.ErrorMessage),
+			Err: kerr.ErrorForCode(t.ErrorCode), Message: pointer.OrZero(t.ErrorMessage),
 			Values: values, ValuesErr: kerr.ErrorForCode(t.ConfigErrorCode),
 		}
 	}

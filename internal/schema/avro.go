@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,6 +59,9 @@ type AvroType struct {
 	// Props has the other attributes, such as connect.name. Numbers are int64 or float64.
 	Props map[string]any
 }
+
+// TypeName returns the full name of a named type, or else the name of its kind. It identifies a branch of a union.
+func (t *AvroType) TypeName() string { return cmp.Or(t.Name, t.Kind.String()) }
 
 // AvroField is a field of a record.
 type AvroField struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // Description is a group with its state and members.
@@ -114,7 +115,7 @@ func fromConsumerGroup(d kadm.DescribedConsumerGroup) Description {
 	}
 	for _, m := range d.Members {
 		one.Members = append(one.Members, Member{
-			ConsumerID: m.MemberID, InstanceID: orEmpty(m.InstanceID), Host: m.ClientHost, ClientID: m.ClientID,
+			ConsumerID: m.MemberID, InstanceID: pointer.OrZero(m.InstanceID), Host: m.ClientHost, ClientID: m.ClientID,
 			Epoch:      &m.MemberEpoch,
 			Assignment: partitionsOf(m.Assignment), Target: partitionsOf(m.TargetAssignment),
 		})
@@ -129,7 +130,7 @@ func fromClassicGroup(d kadm.DescribedGroup) Description {
 		Assignor:      d.Protocol, Members: []Member{},
 	}
 	for _, m := range d.Members {
-		member := Member{ConsumerID: m.MemberID, InstanceID: orEmpty(m.InstanceID), Host: m.ClientHost,
+		member := Member{ConsumerID: m.MemberID, InstanceID: pointer.OrZero(m.InstanceID), Host: m.ClientHost,
 			ClientID: m.ClientID, Assignment: map[string][]int32{}}
 		if a, ok := m.Assigned.AsConsumer(); ok {
 			for _, t := range a.Topics {
@@ -150,10 +151,3 @@ func partitionsOf(set kadm.TopicsSet) map[string][]int32 {
 }
 
 func address(b kadm.BrokerDetail) string { return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))) }
-
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // Streams is the type of the groups of Kafka Streams applications (KIP-1071).
@@ -41,7 +43,7 @@ func describeStreams(ctx context.Context, client *kgo.Client, name string, coord
 		return Description{}, err
 	}
 
-	app := &Application{Problem: orEmpty(g.ErrorMessage), SourceTopics: []string{}, InternalTopics: []string{}}
+	app := &Application{Problem: pointer.OrZero(g.ErrorMessage), SourceTopics: []string{}, InternalTopics: []string{}}
 	inputs := map[string][]string{} // by subtopology
 	if g.Topology != nil {
 		for _, sub := range g.Topology.Subtopologies {
@@ -65,12 +67,12 @@ func describeStreams(ctx context.Context, client *kgo.Client, name string, coord
 
 	d := Description{
 		Group: name, Type: Streams, State: g.State, Coordinator: address(coordinator), CoordinatorID: coordinator.NodeID,
-		Assignor: orEmpty(g.AssignorName), Epoch: &g.Epoch, AssignmentEpoch: &g.AssignmentEpoch, Members: []Member{},
+		Assignor: pointer.OrZero(g.AssignorName), Epoch: &g.Epoch, AssignmentEpoch: &g.AssignmentEpoch, Members: []Member{},
 		Streams: app,
 	}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, Member{
-			ConsumerID: m.MemberID, InstanceID: orEmpty(m.InstanceID), Host: m.ClientHost, ClientID: m.ClientID,
+			ConsumerID: m.MemberID, InstanceID: pointer.OrZero(m.InstanceID), Host: m.ClientHost, ClientID: m.ClientID,
 			Epoch: &m.MemberEpoch, Streams: threadOf(&m),
 			Assignment: partitionsRead(m.Assignment.ActiveTasks, inputs, topics),
 			Target:     partitionsRead(m.TargetAssignment.ActiveTasks, inputs, topics),

@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // OffsetCommit (key 8), versions 2 to 10.
@@ -45,7 +46,7 @@ func (h *offsetHandler) offsetCommit(c *call, req *kmsg.OffsetCommitRequest, res
 	o.byID = c.version() >= 10
 	o.leaderEpochs = c.version() >= 6
 	o.commit.Member = group.MemberRef{
-		MemberID: req.MemberID, InstanceID: orEmpty(req.InstanceID), Generation: req.Generation,
+		MemberID: req.MemberID, InstanceID: pointer.OrZero(req.InstanceID), Generation: req.Generation,
 	}
 	o.commit.MemberEpochs = c.version() >= 9
 	o.commit.Connected = c.req.Conn.Opened
@@ -107,7 +108,7 @@ func (o *commitCall) partition(
 	t *metadata.Topic, in *kmsg.OffsetCommitRequestTopicPartition, out *kmsg.OffsetCommitResponseTopicPartition,
 ) {
 	o.pending = append(o.pending, out)
-	offsetMetadata := orEmpty(in.Metadata)
+	offsetMetadata := pointer.OrZero(in.Metadata)
 	if longerThan(offsetMetadata, o.handler.offsetMetadataMax) {
 		o.oversized = append(o.oversized, out)
 		return

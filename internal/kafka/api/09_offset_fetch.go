@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // OffsetFetch (key 9), versions 1 to 10.
@@ -78,7 +79,7 @@ func (h *offsetHandler) fetchOffsets(
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = in.Group
 	query := groupcoord.CommittedRequest{
-		Member: group.MemberRef{MemberID: orEmpty(in.MemberID), Generation: in.MemberEpoch}, RequireStable: stable,
+		Member: group.MemberRef{MemberID: pointer.OrZero(in.MemberID), Generation: in.MemberEpoch}, RequireStable: stable,
 	}
 	err := c.authorize(acl.Group, in.Group)
 	switch {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // JoinGroup (key 11), versions 0 to 9.
@@ -45,13 +46,13 @@ func (h *groupHandler) checkMemberMetadata(req *kmsg.JoinGroupRequest) error {
 func joinRequest(c *call, req *kmsg.JoinGroupRequest) group.JoinRequest {
 	join := group.JoinRequest{
 		MemberID:        req.MemberID,
-		InstanceID:      orEmpty(req.InstanceID),
+		InstanceID:      pointer.OrZero(req.InstanceID),
 		Client:          clientOf(c),
 		Session:         time.Duration(req.SessionTimeoutMillis) * time.Millisecond,
 		Rebalance:       time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond,
 		Type:            req.ProtocolType,
 		Protocols:       make([]group.Protocol, len(req.Protocols)),
-		Reason:          orEmpty(req.Reason),
+		Reason:          pointer.OrZero(req.Reason),
 		RequireMemberID: c.version() >= 4 && req.InstanceID == nil,
 		SkipAssignment:  c.version() >= 9,
 	}

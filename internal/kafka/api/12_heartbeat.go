@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // Heartbeat (key 12), versions 0 to 4. v3 adds static members (KIP-345).
@@ -22,5 +23,5 @@ func (h *groupHandler) heartbeat(c *call, req *kmsg.HeartbeatRequest, respond fu
 		return
 	}
 	h.groups.Heartbeat(req.Group,
-		group.MemberRef{MemberID: req.MemberID, InstanceID: orEmpty(req.InstanceID), Generation: req.Generation}, done)
+		group.MemberRef{MemberID: req.MemberID, InstanceID: pointer.OrZero(req.InstanceID), Generation: req.Generation}, done)
 }

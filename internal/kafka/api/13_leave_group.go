@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // LeaveGroup (key 13), versions 0 to 5. v3 adds static members and several members per request, each with its own error
@@ -23,7 +24,7 @@ func (h *groupHandler) leaveGroup(c *call, req *kmsg.LeaveGroupRequest, respond 
 	for i := range req.Members {
 		m := &req.Members[i]
 		members[i] = group.LeavingMember{
-			MemberID: m.MemberID, InstanceID: orEmpty(m.InstanceID), Reason: orEmpty(m.Reason),
+			MemberID: m.MemberID, InstanceID: pointer.OrZero(m.InstanceID), Reason: pointer.OrZero(m.Reason),
 		}
 	}
 	h.groups.Leave(req.Group, members, done)

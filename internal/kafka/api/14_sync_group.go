@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // SyncGroup (key 14), versions 0 to 5. v3 adds static members (KIP-345). v5 requires the protocol type and name
@@ -25,10 +26,10 @@ func (h *groupHandler) syncGroup(c *call, req *kmsg.SyncGroupRequest, respond fu
 	}
 	sync := group.SyncRequest{
 		MemberRef: group.MemberRef{
-			MemberID: req.MemberID, InstanceID: orEmpty(req.InstanceID), Generation: req.Generation,
+			MemberID: req.MemberID, InstanceID: pointer.OrZero(req.InstanceID), Generation: req.Generation,
 		},
-		Type:        orEmpty(req.ProtocolType),
-		Protocol:    orEmpty(req.Protocol),
+		Type:        pointer.OrZero(req.ProtocolType),
+		Protocol:    pointer.OrZero(req.Protocol),
 		HasProtocol: c.version() >= 5,
 		Assignments: make(map[string][]byte, len(req.GroupAssignment)),
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // TxnOffsetCommit (key 28), versions 0 to 6. Partitions are validated as in OffsetCommit.
@@ -31,7 +32,7 @@ func (h *offsetHandler) txnOffsetCommit(c *call, req *kmsg.TxnOffsetCommitReques
 		for _, p := range t.Partitions {
 			plain.Partitions = append(plain.Partitions, kmsg.OffsetCommitRequestTopicPartition{
 				Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch,
-				Metadata: new(strings.Clone(orEmpty(p.Metadata))),
+				Metadata: new(strings.Clone(pointer.OrZero(p.Metadata))),
 			})
 		}
 		o.topic(&plain, &results[i])
@@ -58,7 +59,7 @@ func (h *offsetHandler) commitPending(c *call, req *kmsg.TxnOffsetCommitRequest,
 	}
 	err := h.txns.Offsets.CommitPending(c.ctx, name, groupcoord.TxnCommitRequest{
 		Member: group.MemberRef{
-			MemberID: req.MemberID, InstanceID: orEmpty(req.InstanceID), Generation: req.Generation,
+			MemberID: req.MemberID, InstanceID: pointer.OrZero(req.InstanceID), Generation: req.Generation,
 		},
 		ProducerID: req.ProducerID,
 		Offsets:    offsets,

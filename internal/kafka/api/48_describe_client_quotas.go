@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/security/quota"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // DescribeClientQuotas (key 48), versions 0 to 1 (KIP-546).
@@ -58,7 +59,7 @@ func matchesQuotaFilter(parts []entityPart, req *kmsg.DescribeClientQuotasReques
 	for _, c := range req.Components {
 		if !slices.ContainsFunc(parts, func(p entityPart) bool {
 			sameName := (p.Name == nil) == (c.MatchType == kmsg.QuotasMatchTypeDefault) &&
-				orEmpty(p.Name) == orEmpty(c.Match)
+				pointer.OrZero(p.Name) == pointer.OrZero(c.Match)
 			return p.Type == c.EntityType && (c.MatchType == kmsg.QuotasMatchTypeAny || sameName)
 		}) {
 			return false

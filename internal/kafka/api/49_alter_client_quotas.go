@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/security/quota"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // AlterClientQuotas (key 49), versions 0 to 1 (KIP-546). The valid entries of a request are stored together. Quotas on
@@ -76,7 +77,7 @@ func quotaChanges(requested *kmsg.AlterClientQuotasRequestEntry) (changes []quot
 // quotaEntity decodes an entity. For an IP entity, ip is true and e is empty.
 func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e quota.Entity, ip bool, err error) {
 	for _, part := range parts {
-		switch s := (quota.Selector{Name: orEmpty(part.Name), Default: part.Name == nil}); {
+		switch s := (quota.Selector{Name: pointer.OrZero(part.Name), Default: part.Name == nil}); {
 		case !isQuotaEntity(part.Type):
 			return e, false, refuse(kerr.InvalidRequest, "Unhandled client quota entity type: %s", part.Type)
 		case !s.Present():

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // ListTransactions (key 66), versions 0 to 2 (KIP-664). v1 filters by duration (KIP-994), and v2 by a pattern of ids
@@ -18,7 +19,7 @@ const maxIDPattern = 4096
 
 func (h *transactionHandler) listTransactions(c *call, req *kmsg.ListTransactionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListTransactionsResponse()
-	matches, err := idMatcher(orEmpty(req.TransactionalIDPattern))
+	matches, err := idMatcher(pointer.OrZero(req.TransactionalIDPattern))
 	if err != nil {
 		resp.ErrorCode = errorCode(err)
 		return resp

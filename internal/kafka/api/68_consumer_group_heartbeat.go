@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // ConsumerGroupHeartbeat (key 68), versions 0 and 1 (KIP-848). In v0 the broker may generate the member id. In v1 the
@@ -86,7 +87,7 @@ const topicCost = 16
 
 // subscriptionSize estimates the bytes needed to store a member's subscription.
 func subscriptionSize(req *kmsg.ConsumerGroupHeartbeatRequest) int {
-	size := len(orEmpty(req.SubscribedTopicRegex))
+	size := len(pointer.OrZero(req.SubscribedTopicRegex))
 	for _, name := range req.SubscribedTopicNames {
 		size += topicCost + len(name)
 	}
@@ -97,7 +98,7 @@ func consumerHeartbeatRequest(c *call, req *kmsg.ConsumerGroupHeartbeatRequest) 
 	heartbeat := group.HeartbeatRequest{
 		MemberID:     req.MemberID,
 		Epoch:        req.MemberEpoch,
-		InstanceID:   orEmpty(req.InstanceID),
+		InstanceID:   pointer.OrZero(req.InstanceID),
 		Rack:         req.RackID,
 		Rebalance:    time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond,
 		Regexp:       req.SubscribedTopicRegex,

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 func consumerJoinOf(topics ...string) *kmsg.ConsumerGroupHeartbeatRequest {
@@ -63,7 +64,7 @@ func TestConsumerHeartbeatReturnsTheAssignment(t *testing.T) {
 		},
 	}
 	got := do[*kmsg.ConsumerGroupHeartbeatResponse](b, consumerJoinOf("t"), 1)
-	if got.ErrorCode != 0 || orEmpty(got.MemberID) != "m" || got.MemberEpoch != 2 ||
+	if got.ErrorCode != 0 || pointer.OrZero(got.MemberID) != "m" || got.MemberEpoch != 2 ||
 		got.HeartbeatIntervalMillis != 5000 {
 		t.Errorf("got %+v", got)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // ShareGroupHeartbeat (key 76), version 1 (KIP-932). A null field means unchanged. A joining member gets its assignment
@@ -16,7 +17,7 @@ func (h *shareGroupHandler) shareGroupHeartbeat(
 	c *call, req *kmsg.ShareGroupHeartbeatRequest, respond func(kmsg.Response),
 ) {
 	done := func(r group.HeartbeatResponse) { respond(h.shareHeartbeatResponse(c, r)) }
-	size := len(orEmpty(req.RackID))
+	size := len(pointer.OrZero(req.RackID))
 	for _, name := range req.SubscribedTopicNames {
 		size += topicCost + len(name)
 	}

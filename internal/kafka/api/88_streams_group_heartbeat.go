@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/streams"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // StreamsGroupHeartbeat (key 88), versions 0 and 1 (KIP-1071). A null or -1 field means unchanged. v1 adds the status
@@ -59,7 +60,7 @@ func (h *streamsHandler) streamsHeartbeatRequest(
 	heartbeat = group.HeartbeatRequest{
 		MemberID:   req.MemberID,
 		Epoch:      req.MemberEpoch,
-		InstanceID: orEmpty(req.InstanceID),
+		InstanceID: pointer.OrZero(req.InstanceID),
 		Rack:       req.RackID,
 		Rebalance:  time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond,
 		Client:     clientOf(c),
@@ -81,7 +82,7 @@ func checkStreamsHeartbeat(req *kmsg.StreamsGroupHeartbeatRequest) error {
 	switch {
 	case req.MemberID == "":
 		return refuse(kerr.InvalidRequest, "MemberId can't be empty.")
-	case !utf8.ValidString(orEmpty(req.InstanceID)), !utf8.ValidString(orEmpty(req.ProcessID)):
+	case !utf8.ValidString(pointer.OrZero(req.InstanceID)), !utf8.ValidString(pointer.OrZero(req.ProcessID)):
 		return refuse(kerr.InvalidRequest, "InstanceId and ProcessId must be UTF-8.") // they are stored as JSON
 	case joins && req.RebalanceTimeoutMillis < 0:
 		return refuse(kerr.InvalidRequest, "A joining member must send RebalanceTimeoutMs.")
@@ -97,7 +98,7 @@ func checkStreamsHeartbeat(req *kmsg.StreamsGroupHeartbeatRequest) error {
 
 func streamsRequest(req *kmsg.StreamsGroupHeartbeatRequest) *group.StreamsRequest {
 	r := &group.StreamsRequest{
-		Process:        orEmpty(req.ProcessID),
+		Process:        pointer.OrZero(req.ProcessID),
 		Offsets:        offsetsByTask(req.TaskOffsets),
 		EndOffsets:     offsetsByTask(req.TaskEndOffsets),
 		EndpointsEpoch: req.EndpointInformationEpoch,

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // This file has the audit entries of groups and their offsets, apart from OffsetCommit.
@@ -19,7 +21,7 @@ func deletedGroups(c *call, _ *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroups
 // id, or else gives the reason of Kafka's admin client, "member was removed by an admin".
 func removedMembers(c *call, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) {
 	for i, m := range req.Members {
-		byAdmin := m.MemberID == "" || strings.Contains(orEmpty(m.Reason), "by an admin")
+		byAdmin := m.MemberID == "" || strings.Contains(pointer.OrZero(m.Reason), "by an admin")
 		if !byAdmin {
 			continue
 		}
@@ -28,7 +30,7 @@ func removedMembers(c *call, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupR
 		if i < len(resp.Members) {
 			code = resp.Members[i].ErrorCode
 		}
-		c.record(c.change("remove-member", "group", req.Group).With("member", cmp.Or(m.MemberID, orEmpty(m.InstanceID))), code)
+		c.record(c.change("remove-member", "group", req.Group).With("member", cmp.Or(m.MemberID, pointer.OrZero(m.InstanceID))), code)
 	}
 }
 

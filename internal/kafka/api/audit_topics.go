@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/security/audit"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // This file has the audit entries of topics, their records and tables, and of settings and features.
@@ -52,7 +53,7 @@ func auditCreation(log *audit.Log, origin audit.Entry, plan *topicPlan, err erro
 
 func deletedTopics(c *call, _ *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) {
 	for _, t := range resp.Topics {
-		e := c.change("delete", "topic", orEmpty(t.Topic))
+		e := c.change("delete", "topic", pointer.OrZero(t.Topic))
 		if id := uuid.UUID(t.TopicID); id != uuid.Nil {
 			e = e.With("topic_id", id.String())
 		}
@@ -174,11 +175,11 @@ func withSettings(e audit.Entry, settings []settingChange, code int16) audit.Ent
 		case kmsg.IncrementalAlterConfigOpDelete:
 			values[s.name] = "(default)"
 		case kmsg.IncrementalAlterConfigOpAppend:
-			values[s.name] = "(append) " + orEmpty(s.value)
+			values[s.name] = "(append) " + pointer.OrZero(s.value)
 		case kmsg.IncrementalAlterConfigOpSubtract:
-			values[s.name] = "(subtract) " + orEmpty(s.value)
+			values[s.name] = "(subtract) " + pointer.OrZero(s.value)
 		default:
-			values[s.name] = orEmpty(s.value)
+			values[s.name] = pointer.OrZero(s.value)
 		}
 	}
 

@@ -19,14 +19,6 @@ func authorizedGroup(c *call, groups GroupAdmin, name string) (group.Description
 	return groups.Describe(c.ctx, name)
 }
 
-// orEmpty converts a nullable string, returning "" for null.
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
-
 // nullIfEmpty converts to a nullable string, returning null for "".
 func nullIfEmpty(s string) *string {
 	if s == "" {

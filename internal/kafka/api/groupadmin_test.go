@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 func TestFindCoordinator(t *testing.T) {
@@ -56,7 +57,7 @@ func TestFindCoordinatorErrors(t *testing.T) {
 		old := do[*kmsg.FindCoordinatorResponse](b, req, 1)
 		got := do[*kmsg.FindCoordinatorResponse](b, req, 6).Coordinators[0]
 		if codeName(got.ErrorCode) != c.want || old.ErrorCode != got.ErrorCode ||
-			c.want != "OK" && (got.NodeID != -1 || got.Port != -1 || orEmpty(got.ErrorMessage) == "") {
+			c.want != "OK" && (got.NodeID != -1 || got.Port != -1 || pointer.OrZero(got.ErrorMessage) == "") {
 			t.Errorf("%s: %+v, before v4 %+v", name, got, old)
 		}
 	}
@@ -101,7 +102,7 @@ func TestDescribeGroups(t *testing.T) {
 		if got[0].State != "Stable" || got[0].ProtocolType != "consumer" || got[0].Protocol != "range" ||
 			m.MemberID != "m" || m.ClientID != "c" ||
 			m.ClientHost != "/1.2.3.4" || string(m.ProtocolMetadata) != "x" || string(m.MemberAssignment) != "y" ||
-			(orEmpty(m.InstanceID) == "i") != (version >= 4) {
+			(pointer.OrZero(m.InstanceID) == "i") != (version >= 4) {
 			t.Errorf("version %d: %+v", version, got[0])
 		}
 		want := "OK"
@@ -144,7 +145,7 @@ func TestConsumerGroupDescribe(t *testing.T) {
 			t.Fatalf("version %d: %+v", version, k)
 		}
 		m, n := k.Members[0], k.Members[1]
-		if m.MemberEpoch != 3 || orEmpty(m.RackID) != "r" || orEmpty(m.SubscribedTopicRegex) != "t.*" ||
+		if m.MemberEpoch != 3 || pointer.OrZero(m.RackID) != "r" || pointer.OrZero(m.SubscribedTopicRegex) != "t.*" ||
 			m.SubscribedTopics[0] != "t" || n.SubscribedTopicRegex != nil {
 			t.Errorf("version %d: %+v %+v", version, m, n)
 		}

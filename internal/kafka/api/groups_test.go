@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 func joinOf(protocols ...string) *kmsg.JoinGroupRequest {
@@ -58,12 +59,12 @@ func TestJoinGroupReturnsTheMembersToTheLeader(t *testing.T) {
 		Members: []group.JoinMember{{MemberID: "m1", Metadata: []byte("x")}, {MemberID: "m2", InstanceID: "i"}},
 	}
 	got := do[*kmsg.JoinGroupResponse](b, joinOf("range"), 9)
-	if got.Generation != 7 || orEmpty(got.ProtocolType) != "consumer" || orEmpty(got.Protocol) != "range" ||
+	if got.Generation != 7 || pointer.OrZero(got.ProtocolType) != "consumer" || pointer.OrZero(got.Protocol) != "range" ||
 		got.LeaderID != "m1" || got.MemberID != "m1" || !got.SkipAssignment {
 		t.Errorf("got %+v", got)
 	}
 	if len(got.Members) != 2 || got.Members[0].InstanceID != nil || string(got.Members[0].ProtocolMetadata) != "x" ||
-		orEmpty(got.Members[1].InstanceID) != "i" {
+		pointer.OrZero(got.Members[1].InstanceID) != "i" {
 		t.Errorf("members %+v", got.Members)
 	}
 }
@@ -96,7 +97,7 @@ func TestJoinGroupErrors(t *testing.T) {
 			}
 			got := do[*kmsg.JoinGroupResponse](b, req, version)
 			if codeName(got.ErrorCode) != c.want || got.Generation != -1 || got.MemberID != "m" ||
-				orEmpty(got.Protocol) != "" || len(got.Members) != 0 {
+				pointer.OrZero(got.Protocol) != "" || len(got.Members) != 0 {
 				t.Errorf("%s in version %d: %+v", name, version, got)
 			}
 			if version >= 7 && got.Protocol != nil {
@@ -180,7 +181,7 @@ func TestSyncGroup(t *testing.T) {
 		b.groups.synced = group.SyncResponse{Type: "consumer", Protocol: "range", Assignment: []byte("mine")}
 		got := do[*kmsg.SyncGroupResponse](b, syncOf(map[string]string{"m": "a", "n": "b"}), version)
 		if got.ErrorCode != 0 || string(got.MemberAssignment) != "mine" ||
-			version >= 5 && (orEmpty(got.Protocol) != "range" || orEmpty(got.ProtocolType) != "consumer") {
+			version >= 5 && (pointer.OrZero(got.Protocol) != "range" || pointer.OrZero(got.ProtocolType) != "consumer") {
 			t.Errorf("version %d: %+v", version, got)
 		}
 		want := group.SyncRequest{
@@ -244,7 +245,7 @@ func TestLeaveGroupReportsErrorsPerMember(t *testing.T) {
 	got := do[*kmsg.LeaveGroupResponse](b, req, 5)
 	if got.ErrorCode != 0 || len(got.Members) != 2 || got.Members[0].ErrorCode != 0 ||
 		got.Members[0].InstanceID != nil ||
-		codeName(got.Members[1].ErrorCode) != "UNKNOWN_MEMBER_ID" || orEmpty(got.Members[1].InstanceID) != "i" {
+		codeName(got.Members[1].ErrorCode) != "UNKNOWN_MEMBER_ID" || pointer.OrZero(got.Members[1].InstanceID) != "i" {
 		t.Errorf("%+v", got)
 	}
 	want := []group.LeavingMember{{MemberID: "m", Reason: "why"}, {InstanceID: "i"}}

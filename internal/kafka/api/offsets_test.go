@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 func commitOf(topic string, partition int32, metadata string) *kmsg.OffsetCommitRequest {
@@ -161,8 +162,8 @@ func TestCommittedOffsetsAreFetchedInEveryVersion(t *testing.T) {
 		} else {
 			parts = got.Groups[0].Topics[0].Partitions
 		}
-		if len(parts) != 2 || parts[0].Offset != -1 || orEmpty(parts[0].Metadata) != "" || parts[0].ErrorCode != 0 ||
-			parts[1].Offset != 42 || orEmpty(parts[1].Metadata) != "meta" {
+		if len(parts) != 2 || parts[0].Offset != -1 || pointer.OrZero(parts[0].Metadata) != "" || parts[0].ErrorCode != 0 ||
+			parts[1].Offset != 42 || pointer.OrZero(parts[1].Metadata) != "meta" {
 			t.Errorf("version %d: %+v", version, got)
 		}
 		if version >= 5 && (parts[0].LeaderEpoch != -1 || parts[1].LeaderEpoch != 5) {

@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/share"
 	"github.com/korvet-io/korvet/internal/share/dispatch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // shareRoutes returns the routes of share groups. Kafka's keys 83 to 87 are for its share coordinator, which is not
@@ -55,7 +56,7 @@ func checkShareMember(c *call, group, member *string) error {
 	if err := c.authorize(acl.Group, *group); err != nil {
 		return err
 	}
-	if id := orEmpty(member); id == "" || utf8.RuneCountInString(id) > maxShareMemberID {
+	if id := pointer.OrZero(member); id == "" || utf8.RuneCountInString(id) > maxShareMemberID {
 		return refuse(kerr.InvalidRequest, "Invalid member id in the request.")
 	}
 	return checkGroupResource(*group)

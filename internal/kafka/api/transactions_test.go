@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // onOldFormat makes the broker one whose installation has not been upgraded.
@@ -23,7 +24,7 @@ func TestFindCoordinatorNamesTheUpgradeInAnErrorThatClientsShow(t *testing.T) {
 		3: "UNSUPPORTED_FOR_MESSAGE_FORMAT"} {
 		got := do[*kmsg.FindCoordinatorResponse](b,
 			&kmsg.FindCoordinatorRequest{CoordinatorKey: "x", CoordinatorType: transactionKey}, version)
-		if codeName(got.ErrorCode) != want || !strings.Contains(orEmpty(got.ErrorMessage), "korvet upgrade") {
+		if codeName(got.ErrorCode) != want || !strings.Contains(pointer.OrZero(got.ErrorMessage), "korvet upgrade") {
 			t.Errorf("version %d: %+v", version, got)
 		}
 	}

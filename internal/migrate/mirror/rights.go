@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // missingRights names what the target would deny to a later step. It changes nothing.
@@ -68,7 +69,7 @@ func (m *Move) lackingOnTopics(ctx context.Context) (map[kmsg.ACLOperation][]str
 		return nil, fmt.Errorf("list the topics of the target: %w", err)
 	}
 	for _, described := range resp.Topics {
-		t := m.topics[migrate.Text(described.Topic)]
+		t := m.topics[pointer.OrZero(described.Topic)]
 		if t == nil || t.state() != Mirroring || described.ErrorCode != 0 {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/util/pointer"
 )
 
 // clusters holds the source and the target, by side. Its methods make the requests of a move, and keep no state.
@@ -38,7 +39,7 @@ func (p *partition) address(s side) kafkaadmin.Address {
 
 // codeError returns the error for a code and the broker's message, which may be nil.
 func codeError(code int16, message *string) error {
-	return explained(kerr.ErrorForCode(code), migrate.Text(message))
+	return explained(kerr.ErrorForCode(code), pointer.OrZero(message))
 }
 
 func explained(code error, message string) error {

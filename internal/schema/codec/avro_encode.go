@@ -115,7 +115,7 @@ func (e *avroEncoder) value(t *schema.AvroType, v int32) error {
 	case t.Kind == schema.AvroArray && kind == arrayToken, t.Kind == schema.AvroMap && kind == objectToken:
 		return e.collection(t, v)
 	default:
-		return e.mismatch(v, branchName(t))
+		return e.mismatch(v, t.TypeName())
 	}
 	return nil
 }
@@ -256,13 +256,6 @@ func (e *avroEncoder) collection(t *schema.AvroType, v int32) error {
 	return nil
 }
 
-func branchName(t *schema.AvroType) string {
-	if t.Name != "" {
-		return t.Name
-	}
-	return t.Kind.String()
-}
-
 // preferredBranches returns the indexes of a union's branches. For text, a time comes last unless the text is exactly
 // in its form, so that a string or a more precise time is not passed over.
 func (e *avroEncoder) preferredBranches(t *schema.AvroType, v int32) []int {
@@ -298,7 +291,7 @@ func (e *avroEncoder) union(t *schema.AvroType, v int32) error {
 	var names []string
 	tagged := e.kind(v) == objectToken && e.length(v) == 1
 	for i, branch := range t.Branches {
-		names = append(names, branchName(branch))
+		names = append(names, branch.TypeName())
 		if tagged && string(e.scalar(v+1)) == names[i] {
 			e.long(i)
 			return e.value(branch, v+2)

@@ -14,7 +14,7 @@ type avroChecker struct {
 
 func checkAvro(b *budget, reader, writer *schema.AvroType) *fault {
 	c := avroChecker{newMemo[[2]*schema.AvroType](b)}
-	return c.check(reader, writer).at(shortName(avroName(reader)))
+	return c.check(reader, writer).at(shortName(reader.TypeName()))
 }
 
 func (c avroChecker) check(r, w *schema.AvroType) *fault {
@@ -32,7 +32,7 @@ func (c avroChecker) check(r, w *schema.AvroType) *fault {
 			if r.Kind == w.Kind {
 				return refuse("the reader's %s %s has no alias for the writer's name %s", r.Kind, r.Name, w.Name)
 			}
-			return refuse("the reader's type %s cannot read the writer's type %s", avroName(r), avroName(w))
+			return refuse("the reader's type %s cannot read the writer's type %s", r.TypeName(), w.TypeName())
 		case r.Kind == schema.AvroRecord:
 			return c.checkRecord(r, w)
 		case r.Kind == schema.AvroEnum:
@@ -83,7 +83,7 @@ func (c avroChecker) checkBranches(r, w *schema.AvroType) *fault {
 		}
 	}
 	if closest == nil {
-		return refuse("the reader's union has no branch for the writer's type %s", avroName(w))
+		return refuse("the reader's union has no branch for the writer's type %s", w.TypeName())
 	}
 	return closest
 }
@@ -133,13 +133,6 @@ func missing(wanted, present []string) []string {
 		set[item] = true
 	}
 	return slices.DeleteFunc(slices.Clone(wanted), func(item string) bool { return set[item] })
-}
-
-func avroName(t *schema.AvroType) string {
-	if t.Name != "" {
-		return t.Name
-	}
-	return t.Kind.String()
 }
 
 func shortName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }

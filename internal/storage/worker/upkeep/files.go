@@ -227,6 +227,10 @@ func (m *Maintainer) merge(
 		topic.nextLightMerge = m.now().Add(lightMergePause)
 	}
 	m.Observer.UpkeepDone("merge", merged.Files)
+	if after == nil { // The files were replaced, but a commit that followed has lost to another writer.
+		return nil
+	}
+
 	err = topic.trims.recordRewrites(ctx, table, after, m.now())
 	if err == nil && merged.More && settings.Merge.Sparse && !settings.Merge.Yield() { // updates do not wait for ticks
 		return m.merge(ctx, table, after, job, settings, topic)

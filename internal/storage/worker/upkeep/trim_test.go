@@ -1,11 +1,14 @@
 package upkeep_test
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/commit"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
@@ -220,5 +223,25 @@ func TestADamagedFileDoesNotStopOtherTrims(t *testing.T) {
 	r.expectRows(other, 10, 100)
 	if s, _ := r.files(); s.Starts[0] != 10 || r.Count("operation=trim") != 1 {
 		t.Errorf("stored starts %v; logged:\n%s", s.Starts, r.Logged)
+	}
+}
+
+// A merge makes several commits, and returns no state if a later one loses to an engine.
+func TestATrimOutlastsAConflictAfterItsRewrite(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, map[string]string{"retention.ms": "-1"})
+	r.copySegments(1, 100)
+	r.Storage.Maintainer.(*upkeep.Maintainer).Merge = func(
+		ctx context.Context, t *tables.Table, base *tables.State, fence int64, rules merge.Rules,
+	) (*tables.State, merge.Result, error) {
+		_, merged, err := merge.Run(ctx, t, base, fence, rules)
+		return nil, merged, cmp.Or(err, chain.ErrConflict)
+	}
+
+	r.deleteRecords(r.part, 70)
+	r.ticks(2)
+	r.expectRows(r.part, 70, 100)
+	if r.done["merge"] != 1 {
+		t.Errorf("%d files were rewritten, want 1", r.done["merge"])
 	}
 }

@@ -87,7 +87,12 @@ func (t *Target) SealedEnd() int64 {
 
 // BytesInLog estimates how many of a sealed segment's bytes lie at or above the log start.
 func (t *Target) BytesInLog(seg redisstream.Segment, bytes int64) int64 {
-	below := min(max(t.Status.LogStart-seg.Base, 0), seg.Last-seg.Base+1)
+	return BytesFrom(seg, bytes, t.Status.LogStart)
+}
+
+// BytesFrom estimates how many of a segment's bytes belong to the records at or above an offset.
+func BytesFrom(seg redisstream.Segment, bytes, offset int64) int64 {
+	below := min(max(offset-seg.Base, 0), seg.Last-seg.Base+1)
 	return bytes - int64(float64(below)/float64(seg.Last-seg.Base+1)*float64(bytes))
 }
 

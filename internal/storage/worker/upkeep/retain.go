@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record/epoch"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
+	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
 // Retention has two halves. The worker's tick applies it to the records in Redis (see its retention.go), and this file
@@ -221,12 +222,13 @@ func (p *Partition) startByBytes(files []manifest.File, end int64) int64 {
 	return start
 }
 
-// localBytes returns the Redis memory used by the records that are not in a table ending at end.
+// localBytes returns the Redis memory used by the records that are not in a table ending at end. That end can lie within
+// a segment, for example at an open transaction.
 func (p *Partition) localBytes(end int64) int64 {
 	bytes := p.OpenBytes
 	for _, seg := range p.Status.Segments {
 		if seg.Last >= end {
-			bytes += p.BytesInLog(seg, p.SealedBytes[seg.Number])
+			bytes += tick.BytesFrom(seg, p.SealedBytes[seg.Number], max(end, p.Status.LogStart))
 		}
 	}
 	return bytes

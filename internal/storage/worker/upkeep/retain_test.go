@@ -23,4 +23,10 @@ func TestRetentionBytesCountsCopiedRecordsOnce(t *testing.T) {
 	if start := p.startByBytes(files[:2], 20); start != 20 {
 		t.Errorf("before the copy, with 1000 bytes in Redis, it starts at %d, want 20", start)
 	}
+
+	files[2].Last = 28
+	p.Config.RetentionBytes = 350
+	if start := p.startByBytes(files, 29); start != 0 {
+		t.Errorf("with 300 bytes, 100 more that are not copied and retention.bytes=350, it starts at %d, want 0", start)
+	}
 }

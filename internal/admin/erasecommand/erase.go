@@ -1,5 +1,5 @@
-// Package erasecommand is korvet tables erase. It has package erasure remove the bytes of a table's deleted rows, and then
-// finds and reports the places that may still hold them.
+// Package erasecommand is korvet tables erase. It has package erasure remove the bytes of a table's deleted rows, and
+// then finds and reports the places that may still hold them.
 package erasecommand
 
 import (
@@ -111,8 +111,8 @@ func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	s, failure := t.Await(ctx, &e, o.Grace, o.Progress)
 
-	// The search reads only the table. If the request has joined an earlier erasure, newer records may not be there yet.
-	if s != nil && len(o.Searches) > 0 && !e.Covers(s, logEnds) {
+	// If the request has joined an earlier erasure too late, a second one follows.
+	if s != nil && !e.Covers(s, logEnds, len(o.Searches) > 0) {
 		e, _, err = t.Request(ctx, o.Grace)
 		if err != nil {
 			return nil, err

@@ -35,17 +35,18 @@ func (c *Client) Request(ctx context.Context, grace time.Duration) (expunge.Eras
 		return expunge.Erasure{}, nil, err
 	}
 
-	ends := map[int32]int64{}
+	logs := expunge.Logs{Ends: map[int32]int64{}}
 	now := time.Now()
 	for p, status := range statuses {
-		ends[p] = redisstream.EndOffset(status.LastSeq)
+		logs.Ends[p] = redisstream.EndOffset(status.LastSeq)
+		logs.Trimmed += status.Trimmed
 		now = time.UnixMilli(int64(status.Now)) // the clock of append times and upload epochs
 	}
 
 	for {
-		e, err := expunge.Steps{Table: c.Table}.Request(ctx, now, grace, ends)
+		e, err := expunge.Steps{Table: c.Table}.Request(ctx, now, grace, logs)
 		if !errors.Is(err, chain.ErrConflict) || ctx.Err() != nil { // After a conflict, a copy has committed first.
-			return e, ends, err
+			return e, logs.Ends, err
 		}
 		wait.Sleep(ctx, pollEvery/10)
 	}

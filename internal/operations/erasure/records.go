@@ -144,7 +144,7 @@ func (l *localLog) clearRecords(ctx context.Context, t *tick.Target) error {
 		return leaving
 	case !c.RemoteStorage || c.RemoteCopyDisable:
 		return waiting("records cannot leave Redis while copying is turned off for the topic")
-	case c.RemoteCopyLagMs > 0 || c.RemoteCopyLagBytes > 0:
+	case c.RemoteCopyLagMs != 0 && c.RemoteCopyLagBytes != 0: // If either is 0, a sealed segment is copied at once.
 		return waiting("remote.copy.lag.ms or remote.copy.lag.bytes holds back records that must leave Redis")
 	case known && stable <= seg.Last:
 		return waiting(fmt.Sprintf("an open transaction in partition %d holds back its records", t.Ref.Partition))

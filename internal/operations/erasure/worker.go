@@ -31,7 +31,14 @@ type Worker struct {
 	MinGrace time.Duration
 	Hold     metadata.FileHold
 
-	wake *time.Timer // asks for the next tick
+	wake    *time.Timer                // asks for the next tick
+	checked map[uuid.UUID]checkedStage // by topic, while its erasure runs
+}
+
+// checkedStage is the stage of an erasure in which a table was last found to have all its records.
+type checkedStage struct {
+	fence, requestedMs int64
+	stage              expunge.Stage
 }
 
 // waiting is why a stage cannot end yet, although nothing has failed. It is stored, so its text must not keep changing.
@@ -52,7 +59,7 @@ func (w *Worker) Continue(ctx context.Context, job *upkeep.Job, settings upkeep.
 	}
 
 	r := &run{
-		worker: w, job: job, settings: settings, table: expunge.Steps{Table: table}, erasure: expunge.ErasureOf(s),
+		worker: w, job: job, settings: settings, steps: expunge.Steps{Table: table}, erasure: expunge.ErasureOf(s),
 	}
 	if !r.erasure.Running() {
 		return nil
@@ -64,6 +71,7 @@ func (w *Worker) Continue(ctx context.Context, job *upkeep.Job, settings upkeep.
 	_, waits := errors.AsType[waiting](err)
 	switch {
 	case err == nil:
+		delete(w.checked, job.Topic.ID)
 		w.Log.Info("erased the deleted rows of a table", "topic", job.Topic.Name,
 			"files_rewritten", r.erasure.Rewritten, "files_deleted", r.erasure.Deleted)
 		return nil
@@ -94,7 +102,7 @@ type run struct {
 	worker   *Worker
 	job      *upkeep.Job
 	settings upkeep.Settings
-	table    expunge.Steps
+	steps    expunge.Steps
 	erasure  expunge.Erasure
 }
 
@@ -114,7 +122,7 @@ func (r *run) advance(ctx context.Context) error {
 	// Save fails if the table has a newer request, or a commit by a later worker. Otherwise this progress could replace
 	// a request for rows that were deleted after these stages ran. An external catalog cannot make that check atomic,
 	// so Client.follow repeats a request that was overwritten.
-	if saveErr := r.table.Save(ctx, r.job.Fence, e, log.evictions); saveErr != nil {
+	if saveErr := r.steps.Save(ctx, r.job.Fence, e, log.evictions); saveErr != nil {
 		return saveErr
 	}
 	return err
@@ -122,6 +130,10 @@ func (r *run) advance(ctx context.Context) error {
 
 // work carries out the current stage. It returns the next one, which counts only if there is no error.
 func (r *run) work(ctx context.Context, log *localLog) (expunge.Stage, error) {
+	if err := r.checkMayDelete(ctx); err != nil {
+		return "", err
+	}
+
 	e := &r.erasure
 	switch e.Stage {
 	case expunge.StageRequested:
@@ -153,7 +165,7 @@ func (r *run) work(ctx context.Context, log *localLog) (expunge.Stage, error) {
 	case expunge.StageRedis:
 		// The table now has every record that has left Redis, so no later copy can add a row that must be erased.
 		// BeginRewrites fixes the set of files here, which lets the next stage end on a table that keeps growing.
-		return expunge.StageFiles, r.table.BeginRewrites(ctx, r.job.Fence, e, r.settings.Merge)
+		return expunge.StageFiles, r.steps.BeginRewrites(ctx, r.job.Fence, e, r.settings.Merge)
 	case expunge.StageFiles:
 		return expunge.StageGrace, r.rewriteFiles(ctx)
 	case expunge.StageGrace:
@@ -162,21 +174,43 @@ func (r *run) work(ctx context.Context, log *localLog) (expunge.Stage, error) {
 	return expunge.StageRequested, nil // A later release has stored an unknown stage, so start over.
 }
 
-// rewriteFiles rewrites the data files that have deleted rows, and then cuts the table's history.
-func (r *run) rewriteFiles(ctx context.Context) error {
-	if r.settings.NoDelete {
+// checkMayDelete keeps an erasure from removing more than the deleted rows. If the table lacks records, their only copy
+// is in what the stages remove: Redis, earlier snapshots and orphans. The erasure then waits for a repair. A waiting
+// stage is tried every few seconds, so a successful check counts for the whole stage.
+func (r *run) checkMayDelete(ctx context.Context) error {
+	e := &r.erasure
+	deletesFiles := e.Stage == expunge.StageFiles || e.Stage == expunge.StageGrace
+	if deletesFiles && r.settings.NoDelete {
 		return errors.New("korvet.storage.remote.catalog.delete-files is false, so korvet deletes no files")
 	}
 
+	w := r.worker
+	current := checkedStage{fence: r.job.Fence, requestedMs: e.RequestedMs, stage: e.Stage}
+	if w.checked[r.job.Topic.ID] == current {
+		return nil
+	}
+	if err := r.job.CheckWhole(ctx, r.steps.Table); err != nil {
+		return err
+	}
+
+	if w.checked == nil {
+		w.checked = map[uuid.UUID]checkedStage{}
+	}
+	w.checked[r.job.Topic.ID] = current
+	return nil
+}
+
+// rewriteFiles rewrites the data files that have deleted rows, and then cuts the table's history.
+func (r *run) rewriteFiles(ctx context.Context) error {
 	rules := r.settings.Merge
 	for {
-		merged, err := r.table.RewriteFiles(ctx, r.job.Fence, &r.erasure, rules)
+		merged, err := r.steps.RewriteFiles(ctx, r.job.Fence, &r.erasure, rules)
 		if err != nil {
 			return err
 		}
 		if merged.Files == 0 {
 			// Old snapshots keep the replaced files from being deleted, and old manifests hold their column bounds.
-			return r.table.CutHistory(ctx, r.job.Fence, &r.erasure)
+			return r.steps.CutHistory(ctx, r.job.Fence, &r.erasure)
 		}
 		r.erasure.Rewritten += merged.Files
 		if rules.Yield != nil && rules.Yield() {
@@ -197,7 +231,7 @@ func (r *run) deleteFiles(ctx context.Context) error {
 		return waiting("a running backup needs the replaced files")
 	}
 
-	err := r.table.DeleteFiles(ctx, r.job.Fence, e)
+	err := r.steps.DeleteFiles(ctx, r.job.Fence, e)
 	if errors.Is(err, objstore.ErrNotFound) { // an engine has expired snapshots since the cut, so cut again
 		e.Stage = expunge.StageFiles
 	}

@@ -33,14 +33,20 @@ const (
 	StageDone         Stage = "done"
 )
 
-// Erasure is a request to remove the bytes of a table's deleted rows, with its progress. Times are in ms.
+// Erasure is a request to remove the bytes of a table's deleted rows, with its progress. Times are in ms. Its cut is the
+// commit that drops all earlier snapshots: see CutHistory.
+//
+// The command is often repeated for the same deletions, until nothing remains. Suppose that it runs at 10:00, reports an
+// old object version in the bucket, and runs again at 11:00. The second erasure has its own RequestedMs, but inherits
+// SinceMs, Unseen and FirstCut. It thus looks only for what is from before 10:00, and can find the bucket clean.
 type Erasure struct {
 	RequestedMs int64 `json:"requested"` // identifies the request
 	// SinceMs is the time of the first of several requests for the same deletions. It is 0 once they are erased.
 	SinceMs  int64 `json:"since,omitempty"`
-	Sequence int64 `json:"sequence"` // the table's last sequence number at the request
-	GraceMs  int64 `json:"grace"`    // how long running queries may finish after the cut
-	// Unseen means that the topic had records that the last change by an engine cannot have seen.
+	Sequence int64 `json:"sequence"`          // the table's last sequence number at the request
+	GraceMs  int64 `json:"grace"`             // how long running queries may finish after the cut
+	Trimmed  int64 `json:"trimmed,omitempty"` // Logs.Trimmed at the request
+	// Unseen means that the topic had records that an engine's last DELETE cannot have seen, and may have missed.
 	Unseen bool `json:"unseen,omitempty"`
 	// Removals is a sum of offsets at the request, which rises whenever korvet may have removed rows. FirstCut is
 	// inherited from earlier requests for the same deletions.
@@ -95,28 +101,35 @@ func copiedSinceEngine(s *tables.State) bool {
 // storage worker.
 type Steps struct{ Table *tables.Table }
 
+// Logs describes a topic's partitions in Redis.
+type Logs struct {
+	Ends    map[int32]int64
+	Trimmed int64 // the sum of the offsets below which DeleteRecords has removed records
+}
+
 // Request asks for an erasure, and returns it. It joins a running one with the same grace, unless an engine has
-// committed since that began. logEnds are the partitions' ends in Redis.
-func (x Steps) Request(
-	ctx context.Context, now time.Time, grace time.Duration, logEnds map[int32]int64,
-) (e Erasure, err error) {
+// committed or DeleteRecords has removed records since that began.
+func (x Steps) Request(ctx context.Context, now time.Time, grace time.Duration, logs Logs) (e Erasure, err error) {
 	err = x.Table.WithLatest(ctx, func(s *tables.State) error {
 		if !s.AllowsCleanup() {
 			return errNoCleanup
 		}
 
-		// If no engine has committed since the previous request, both are for the same deleted rows. Otherwise the stages
-		// must begin again, since those that are done have not seen the newer deletions.
+		// After a newer deletion the stages must begin again, since those that are done have not seen it. Retention and
+		// the updates of a compacted topic do not count here. They never stop, so each repeated command would restart
+		// the erasure. The caller deals with updates once the erasure is done: see Covers.
 		previous := ErasureOf(s)
 		same := previous.Stage != "" && !s.MayHaveChangedSince(previous.Sequence)
-		if same && previous.Running() && previous.GraceMs == grace.Milliseconds() {
+		mayJoin := previous.Running() && previous.GraceMs == grace.Milliseconds() && previous.Trimmed == logs.Trimmed
+		if same && mayJoin {
 			e = previous
 			return nil
 		}
 
 		e = Erasure{
 			RequestedMs: max(now.UnixMilli(), previous.RequestedMs+1), GraceMs: grace.Milliseconds(),
-			Sequence: s.Metadata().LastSequenceNumber(), Stage: StageRequested, Removals: removals(s, logEnds),
+			Sequence: s.Metadata().LastSequenceNumber(), Stage: StageRequested, Removals: removals(s, logs.Ends),
+			Trimmed: logs.Trimmed,
 		}
 
 		// A repeated request keeps the first one's times. The command needs them to tell which old object versions in a
@@ -129,7 +142,7 @@ func (x Steps) Request(
 			e.Unseen = previous.Unseen
 		} else {
 			e.SinceMs = e.RequestedMs
-			e.Unseen = (same && previous.Unseen) || copiedSinceEngine(s) || lacksRecords(s, logEnds)
+			e.Unseen = (same && previous.Unseen) || copiedSinceEngine(s) || lacksRecords(s, logs.Ends)
 		}
 
 		_, err := x.Table.SetProperties(ctx, s, e.Properties())
@@ -151,11 +164,16 @@ func lacksRecords(s *tables.State, logEnds map[int32]int64) bool {
 	return false
 }
 
-// Covers reports whether the records below logEnds are in a state in which the erasure is done, unless they are
-// deleted. That may be false for a request that has joined the erasure later.
-func (e *Erasure) Covers(s *tables.State, logEnds map[int32]int64) bool {
+// Covers reports whether a finished erasure has done all that a request asked for, although that request may have
+// joined it late. logEnds are the partitions' ends at the request, and s is a state in which the erasure is done.
+//
+// A record that was appended after the erasure had noted its ends matters in two cases. In a compacted topic it may have
+// superseded a row, which is then still stored. And a search reads only the table, so that must have the record.
+func (e *Erasure) Covers(s *tables.State, logEnds map[int32]int64, searches bool) bool {
 	for p, end := range logEnds {
-		if end > max(e.Ends[p], s.Ends[p]) {
+		appendedSince := end > e.Ends[p]
+		unsearchable := searches && end > s.Ends[p]
+		if appendedSince && (s.Compacted() || unsearchable) {
 			return false
 		}
 	}

@@ -24,7 +24,7 @@ func TestRequestsJoinAnErasureUntilAnEngineCommits(t *testing.T) {
 	x, now := expunge.Steps{tb}, time.Now()
 	request := func(logEnd int64) expunge.Erasure {
 		now = now.Add(time.Minute)
-		e, err := x.Request(t.Context(), now, time.Second, map[int32]int64{0: logEnd})
+		e, err := x.Request(t.Context(), now, time.Second, expunge.Logs{Ends: map[int32]int64{0: logEnd}})
 		tabletest.RequireOK(t, err)
 		return e
 	}
@@ -58,7 +58,7 @@ func TestATableWithoutCleanupRefusesAnErasure(t *testing.T) {
 	t.Parallel()
 	tb, _ := tabletest.Appended(t)
 	tabletest.RequireOK(t, tabletest.CommitJSON(t, tb, tabletest.SetProperty("gc.enabled", "false")))
-	if _, err := (expunge.Steps{tb}).Request(t.Context(), time.Now(), 0, nil); !errors.Is(err, expunge.ErrNoCleanup) {
+	if _, err := (expunge.Steps{tb}).Request(t.Context(), time.Now(), 0, expunge.Logs{}); !errors.Is(err, expunge.ErrNoCleanup) {
 		t.Errorf("%v, want errNoCleanup", err)
 	}
 }
@@ -103,7 +103,7 @@ func TestAnErasureDeletesYoungOrphansButNoFileOfACommit(t *testing.T) {
 			stale := tabletest.Stage(t, tb, tabletest.PositionDeletes(t, tb, data[0], 1))
 
 			x := expunge.Steps{tb}
-			e, err := x.Request(ctx, time.Now(), 0, nil)
+			e, err := x.Request(ctx, time.Now(), 0, expunge.Logs{})
 			tabletest.RequireOK(t, err)
 			rules := tabletest.MergeRules(1 << 20)
 			tabletest.RequireOK(t, x.BeginRewrites(ctx, 1, &e, rules))
@@ -150,7 +150,7 @@ func TestAnErasureNamesATagThatIsDroppedTooLateForIt(t *testing.T) {
 		"snapshot-id": tabletest.State(t, tb).Snapshot(),
 	}
 	tabletest.RequireOK(t, tabletest.CommitJSON(t, tb, tag))
-	e, err := x.Request(t.Context(), time.Now(), 0, nil)
+	e, err := x.Request(t.Context(), time.Now(), 0, expunge.Logs{})
 	tabletest.RequireOK(t, err)
 
 	tabletest.RequireOK(t, x.CutHistory(t.Context(), 1, &e))
@@ -172,7 +172,7 @@ func TestARepeatedErasureKeepsTheFirstCutUntilMoreRowsAreRemoved(t *testing.T) {
 	x, ctx := expunge.Steps{tb}, t.Context()
 	erase := func(cutMs, want int64) {
 		t.Helper()
-		e, err := x.Request(ctx, time.Now(), 0, nil)
+		e, err := x.Request(ctx, time.Now(), 0, expunge.Logs{})
 		tabletest.RequireOK(t, err)
 		e.Stage, e.CutMs = expunge.StageDone, cutMs
 		period, err := x.ErasedObjects(ctx, tabletest.State(t, tb), &e)

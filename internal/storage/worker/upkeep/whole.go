@@ -12,18 +12,14 @@ import (
 
 var errNeedsRepair = errors.New("old files are kept until 'korvet tables repair' has run")
 
-// checkWhole returns an error if a table lacks records. None of its files may be deleted then, because orphans and the
-// files of earlier versions may have the only copy. One success counts until the lease or Redis changes.
-func (t *topicState) checkWhole(ctx context.Context, table *tables.Table, job *Job) error {
-	if t.whole {
-		return nil
-	}
-
+// CheckWhole returns an error if a table lacks records. Nothing may be deleted then, because orphans, the files of
+// earlier versions or Redis may have the only copy. It lists the table's data files.
+func (j *Job) CheckWhole(ctx context.Context, table *tables.Table) error {
 	s, err := table.State(ctx)
 	if err != nil {
 		return err
 	}
-	if job.aheadOf(s) {
+	if j.aheadOf(s) {
 		return fmt.Errorf("%w: the table ends below the tiered end in Redis", errNeedsRepair)
 	}
 
@@ -31,6 +27,16 @@ func (t *topicState) checkWhole(ctx context.Context, table *tables.Table, job *J
 	if len(faults) > 0 {
 		return fmt.Errorf("%w: %s", errNeedsRepair, faults[0])
 	}
+	return err
+}
+
+// checkWhole is Job.CheckWhole, of which one success counts until the lease or Redis changes.
+func (t *topicState) checkWhole(ctx context.Context, table *tables.Table, job *Job) error {
+	if t.whole {
+		return nil
+	}
+
+	err := job.CheckWhole(ctx, table)
 	t.whole = err == nil
 	return err
 }

@@ -29,7 +29,7 @@ func (c *Counts) Typed() (n int64) {
 
 // AreAlike reports whether a text field should get the type of its Main family. Its odd values must be at most half as
 // common as those that turn a field into text. Without that hysteresis, a field near the threshold would change its type
-// back and forth, and each change rewrites the table.
+// back and forth, and each change rewrites the table. A single odd value has no half, so it counts as rare either way.
 func (c *Counts) AreAlike() bool {
 	family := c.Main()
 	odd := c.Held - c.AsText[family]

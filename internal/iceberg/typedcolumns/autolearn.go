@@ -215,7 +215,7 @@ func (s *Set) Review(m *Misfits) bool {
 			continue
 		}
 
-		// A schema would turn its field into text again.
+		// A column that a schema fills is never narrowed, because the schema's next record would widen it again.
 		reviewed, changed := rules.Review(c.Column, m.CountsOf, !c.FromSchema())
 		if changed {
 			s.adapt(adaptation{field: c.key(), column: reviewed, change: autotype.Replaced})
@@ -234,7 +234,7 @@ func (s *Set) withFieldNames(types map[string]string, source Source) map[string]
 		if i >= 0 && s.target(field{source, name}) == nil {
 			name = targets[i].Field
 		}
-		respelled[name] = max(respelled[name], typeName)
+		respelled[name] = max(respelled[name], typeName) // If two spellings collide, the map's order must not decide.
 	}
 	return respelled
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 )
 
-// commonKinds says which kind holds the values of two different primitive kinds. The first rule that lists both
-// applies, so an Int and a Long give a Long, and a Long and a Float give a Double. Any other pair gives a String.
+// commonKinds says to which kind a column widens if a schema gives its field another primitive kind. The first rule that
+// lists both applies, so an Int and a Long give a Long, and a Long and a Float give a Double. As in Avro's resolution of
+// schemas, that Double may round a long. Text stays in a Binary column, and any other pair gives a String.
 var commonKinds = []struct {
 	common datafile.Kind
 	of     []datafile.Kind
@@ -24,7 +25,7 @@ var commonKinds = []struct {
 // numbers. Its 20 digits before the point also hold every long.
 var anyDecimal = &decode.Type{Kind: datafile.Decimal, Precision: datafile.MaxPrecision, Scale: 18}
 
-// commonType returns the narrowest primitive type that holds the values of both a column and a writer's type. For
+// commonType returns the narrowest primitive type for the values of both a column and a writer's type. For
 // example, a long and a decimal(10,2) give a decimal(21,2). If that would take more than 38 digits, the result has 38,
 // because real values seldom use them all. Set.overflow deals with a value that does.
 func commonType(c *datafile.Column, t *decode.Type) datafile.Column {

@@ -9,6 +9,9 @@
 //
 // # Plain JSON
 //
+// This section describes the format json. In an auto table, package autotype chooses the types instead, and a rare stray
+// value is null rather than a reason to widen. A wider column then replaces the old one in the same way as here.
+//
 // A table has no typed columns yet, and gets the value {"price": 10}.
 //
 //  1. [Shredder.Split] walks the object's members (putObject). It finds no column for price, and reports that the

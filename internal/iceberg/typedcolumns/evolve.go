@@ -8,8 +8,9 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// Declare applies a topic's declared types, given as type names by field. A column whose declaration was changed or
-// removed gets a pending replacement. So does a field that an earlier version of korvet spread over Variant columns.
+// Declare applies a topic's declared types, given as type names by field. A column gets a pending replacement if its
+// declared type changes, or if plain JSON must decide its type because the declaration is gone. So does a field that an
+// earlier version of korvet spread over one column for each type, which have the role Variant.
 func (s *Set) Declare(types map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,7 +45,7 @@ func (s *Set) Declare(types map[string]string) {
 			target.origin = widened
 			s.version++
 		case target.origin == declared:
-			s.widen(*target, min(c.kind, kindString))
+			s.widen(*target, min(c.kind, kindString)) // The kinds after kindString are never inferred, and become text.
 		case !target.fixedType() && target.origin == inferred:
 			if k := s.commonKind(c); k != c.kind {
 				s.widen(c, k)

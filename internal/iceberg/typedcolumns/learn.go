@@ -138,7 +138,7 @@ func (s *Set) meet(n need) {
 		added.Name = s.plainName(n.field)
 		added.setKind(n.narrowest())
 		s.add(added)
-	case c != nil && c.input == schemaOnly: // A schema has made the column. Let it read plain JSON too, and try again.
+	case c != nil && c.input == schemaOnly: // A schema has made the column. From now on it reads plain JSON too.
 		c.input = schemaOrJSON
 		s.version++
 	case c == nil || c.fixedType() || n.holders.has(c.kind): // no room for a column, a declared type, or wide enough
@@ -148,7 +148,8 @@ func (s *Set) meet(n need) {
 		// Text is chosen over a null, which would hide real values, such as a postal code with a letter.
 		text := *c
 		text.setKind(kindString)
-		// If the values include a fraction, the type that would restore the numbers is double, and not the former long.
+
+		// Retyped.From is the type that korvet suggests to declare. If the values include a fraction, that is double.
 		needsDouble := c.kind == kindLong && n.fraction
 		s.widenFor(n.culprit(c.kind), text)
 		if needsDouble {

@@ -1,7 +1,9 @@
 // Package erasure removes the bytes of a table's deleted rows from Redis and the object store. A SQL DELETE only hides
 // rows: they stay in data files, old snapshots, Redis's streams, zstd dictionaries and Redis's files on disk.
 //
-// An erasure names no rows. It removes everything that readers could no longer see when it was requested:
+// An erasure names no rows. It removes everything that readers could no longer see when it was requested. As side
+// effects, all existing records leave Redis, and the table loses its earlier snapshots and its orphans. A table that
+// lacks records must therefore be repaired first. The work has three parts:
 //
 //  1. [Client] commits the request as a property of the table (client.go).
 //  2. [Worker], which table maintenance calls at each tick, takes it through the stages below (worker.go).

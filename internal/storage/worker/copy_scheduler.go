@@ -20,9 +20,10 @@ import (
 
 // copyScheduler runs copy rounds to the remote tier in the background. Three decisions determine what is copied next:
 //
-//   - When records become eligible. Only sealed segments are copied, so package planner decides this by sealing.
+//   - When records become eligible. Only sealed segments are copied, and package planner decides when to seal.
+//     remote.copy.lag.ms and remote.copy.lag.bytes can hold them back further, unless any shard is short of memory.
 //   - Which topic is next. The queue is first in, first out, with one job for each topic, because a table takes one
-//     commit at a time. A round starts no new file after a minute, and a topic with more work goes to the back. A
+//     commit at a time. A round ends after about a minute, and a topic with more work goes to the back. A
 //     backlog thus cannot starve the other topics, and no topic has priority, even under memory pressure.
 //   - Which segments a round takes. They are always the oldest that the table lacks: see planCopy in package copying.
 //

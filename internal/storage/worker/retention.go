@@ -37,12 +37,13 @@ type retentionRedis interface {
 }
 
 // retention applies a topic's retention settings to one partition in Redis: it raises the log start, drops or trims the
-// data below it, and seals the open segment when that is due. Package upkeep does the same for the records that only the
-// table holds.
+// data below it, and seals the open segment when that is due. Package upkeep does the same for the records that have
+// been copied to the table.
 //
 // There are two kinds of limit. retention.ms and retention.bytes bound the whole log: they raise the log start, and the
-// records below it are gone for consumers, whether or not they were copied. local.retention.ms and
-// local.retention.bytes only say how long a copied segment also stays in Redis, and never remove a record from the log.
+// records below it are gone for consumers, even without a copy, unless the table keeps history (retention_history.go).
+// local.retention.ms and local.retention.bytes only say how long a copied segment also stays in Redis, and never remove a
+// record from the log.
 //
 // Raising the log start and freeing the memory are separate steps, in that order. A consumer thus gets
 // OFFSET_OUT_OF_RANGE and never a silent gap, and after a crash the next tick finds what is left to free.
@@ -287,7 +288,8 @@ func streamOf(t *tick.Target, number int64) string {
 	return t.Keys.Segment(number)
 }
 
-// offsetRange returns the first offset of a segment's stream and its number of entries.
+// offsetRange returns the first offset of a segment's stream and its number of entries. For a sealed segment that is
+// its number of offsets, which is more if it has batches or gaps.
 func offsetRange(t *tick.Target, number int64) (first, entries int64) {
 	for _, seg := range t.Status.Segments {
 		if seg.Number == number {

@@ -7,8 +7,8 @@ import (
 )
 
 // If a table keeps history, records expire through it: table maintenance stores the new log start in the table, and only
-// then raises it in Redis. So no record expires before it is copied, and no failover returns an expired one to
-// consumers. See docs/adr/deleted-records.md.
+// then raises it in Redis. So no record that the table should keep expires before it is copied, and no failover
+// returns an expired one to consumers. See docs/adr/deleted-records.md.
 
 // heldTicks is for how many ticks expired records may wait for a copy before that is logged.
 const heldTicks = 3

@@ -95,7 +95,8 @@ func droppable(t *tick.Target, z *size) []redisstream.Segment {
 }
 
 // localRetentionExpired reports whether a segment is copied and past local retention. rest is the size of all later
-// segments. A local limit that equals the log's own is ignored, since raising the log start drops the segment then.
+// segments. Unless the topic is compacted, a local limit that equals the log's own is ignored, since raising the log
+// start drops the segment then.
 func localRetentionExpired(t *tick.Target, seg redisstream.Segment, rest int64) bool {
 	c := t.Config
 

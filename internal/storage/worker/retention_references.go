@@ -40,7 +40,8 @@ func strandedReferences(t *tick.Target) (redisstream.Segment, bool) {
 	return t.Status.Segments[i], true
 }
 
-// dropReferences raises the log start past a segment's last reference. The records after it are in Redis, and stay.
+// dropReferences raises the log start past a segment's last reference. A log has no holes, so all earlier records go
+// too. The later ones are in Redis and stay, unless a damaged entry hides where the references end.
 func (r *retention) dropReferences(ctx context.Context, t *tick.Target, seg redisstream.Segment) error {
 	end, err := r.referencesEnd(ctx, t, seg)
 	if err != nil {

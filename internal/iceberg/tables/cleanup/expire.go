@@ -37,6 +37,8 @@ func Expire(
 
 	ids, due := expired(m, mainRules.MaxAge, keep, r.histories(base, refs, len(kept), now), now)
 	checkpoint := checkpointDue(m, mainRules, kept, due, now) || snapshot.HasWrongTotals(ctx, t.Manifests, m)
+
+	// The guard is a tag on the current snapshot, which keeps an engine's expiry from deleting live files.
 	guarded := len(snapshot.GuardUpdates(m, m)) == 0
 	if !due && !checkpoint && len(updates) == 0 && guarded {
 		return base, 0, nil
@@ -79,7 +81,9 @@ func expired(
 			others++
 		}
 		age := now.Sub(time.UnixMilli(s.TimestampMs))
-		// A reverted truncation, for example, lies beside the retained line and not behind it.
+
+		// A snapshot that is older than all retained ones goes at once, even if only the limit on their number excludes it.
+		// One that branches off from them, as a reverted truncation does, stays until it is maxAge old.
 		besideLine := !snapshot.IsCheckpoint(&s) && !retained.Strands(&s)
 		if keep[s.SnapshotID] || besideLine && age <= maxAge {
 			continue

@@ -78,7 +78,8 @@ func heads(refs map[string]table.SnapshotRef) map[int64]bool {
 	return ids
 }
 
-// histories returns, by name, the snapshots that each branch among refs keeps besides a number of checkpoints.
+// histories returns, by name, the snapshots that each branch among refs keeps. checkpoints is how many of those are kept
+// anyway, and count against MaxCount.
 func (r Rules) histories(
 	s *tables.State, refs map[string]table.SnapshotRef, checkpoints int, now time.Time,
 ) map[string]snapshot.Ancestry {

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// retentionParts: a hidden file expires as a whole, so it spans at most an eighth of its retention, and waits at
-	// most as long for its retention to begin.
+	// A hidden file expires as a whole, so its oldest records stay too long. retentionParts bounds that excess to an
+	// eighth of the retention, in two ways. Files are merged only within such a period. And once a file's retention may
+	// begin, the commit that records it is put off only until the file is that old.
 	retentionParts = 8
 	// minHiddenMerge is the fewest hidden files that are worth a merge.
 	minHiddenMerge = 4

@@ -174,7 +174,8 @@ func (p *keyPass) put(ctx context.Context, keys *keyindex.Set, file uint32, row 
 }
 
 // putRepeat deletes the second row of a tombstone, which a repair can recover from two files. Other repeated rows stay
-// until a merge drops them, because a delete that follows its row to a merged file finds it by its offset.
+// until a merge drops them. A concurrent merge transfers deletes to its new file by offset, so a delete of the second row
+// would there hit the only one.
 func (p *keyPass) putRepeat(ctx context.Context, f *manifest.File, row *datafile.Row) error {
 	deletes, err := p.rules.DeletesKey(ctx, &row.Record)
 	if err != nil || !deletes {

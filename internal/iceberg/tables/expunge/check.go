@@ -127,6 +127,7 @@ func (x Steps) ErasedObjects(ctx context.Context, s *tables.State, e *Erasure) (
 		return objstore.Period{}, err
 	}
 
+	// Tombstones expire without raising the removals, so their files are counted too.
 	tombstones := len(hidden.Tombstones.List())
 	first := &e.FirstCut
 	holds := first.Ms != 0 && first.Removals == removals(s, nil) && first.Tombstones == tombstones

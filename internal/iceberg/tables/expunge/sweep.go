@@ -15,7 +15,8 @@ import (
 // An erasure cannot wait days until its orphans are old, as cleanup.Sweep does. It must therefore make sure that no
 // commit is about to adopt a file that it deletes.
 
-// sweepLimit bounds one attempt. Engines are refused for twice as long, in case clocks differ.
+// sweepLimit bounds one attempt. korvet's catalog refuses engines' commits for up to twice as long,
+// in case clocks differ.
 const sweepLimit = 5 * time.Minute
 
 // DeleteFiles deletes every object from before the erasure's cut that no later version refers to. Queries that began

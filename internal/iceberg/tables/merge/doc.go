@@ -9,7 +9,8 @@
 // # What a group may be
 //
 // Consumers read a table by offset. So a group is always files of one partition that are adjacent by offset, and the new
-// files cover the same range. Files whose ranges overlap are rewritten together or not at all.
+// files cover the same range. Files whose ranges overlap are rewritten together, which ends the overlap. Only the rewrite
+// of sparse files ignores overlaps, and drops files without live rows wherever they are.
 //
 // # Which files are rewritten
 //
@@ -23,9 +24,10 @@
 //  3. By partition and offset (planPartition, or planClustered):
 //     - at once, repairs: files that give wrong query results, such as those that lack a typed column;
 //     - at once, the newest files of a light partition, which are too small to be worth opening one by one (light.go);
-//     - when a merge is due, small files of similar size, and files that an engine has written or deleted rows from.
+//     - when a merge is due, or at once in a crowded table, small files of similar size;
+//     - when a merge is due, files that overlap, and files from which an engine has deleted rows.
 //  4. The backlog, which has no deadline: a rewrite that the user has requested, and raw values to drop (backlog.go).
 //
-// A file of at least three quarters of the target size is never rewritten for its size. An erasure replaces this list:
-// it selects exactly the files that hold rows which readers skip.
+// A file of the target size is never rewritten for its size. An erasure replaces this list: it selects exactly the files
+// that hold rows which readers skip.
 package merge

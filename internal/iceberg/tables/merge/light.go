@@ -13,7 +13,7 @@ import (
 // See docs/adr/metadata-chain.md.
 
 const (
-	// lightShare: a partition is light while its newest file is below this fraction of the target size.
+	// lightShare: a partition is light while its newest file is below the target size divided by this.
 	lightShare = 128
 	// splitRatio: a trimmed file is split if this many times the trimmed rows stay. Below that, the split saves little.
 	splitRatio = 32
@@ -21,8 +21,8 @@ const (
 	spanSplitRatio = 12
 )
 
-// small reports whether a file is worth merging with its neighbours. The margin below the target size keeps a file that
-// has come out slightly too small from being rewritten for a few more rows.
+// small reports whether a file is worth merging with the files before it. A larger one always begins its group, so two
+// files that have come out slightly below the target size are never merged with each other.
 func (r *planner) small(f *manifest.File) bool { return f.Bytes < r.TargetBytes/4*3 }
 
 // lightTail returns the files to merge among some adjacent ones, so that a light partition has at most two left, apart

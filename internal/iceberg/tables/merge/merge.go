@@ -77,6 +77,8 @@ type Result struct {
 // selects small adjacent files, files with deleted rows, outdated files, and files to backfill or to cluster. Schema
 // changes are separate commits before and after it. Appends may run concurrently. With nothing to do it returns base.
 // It holds a few pages of each open file and one row group in memory, and for clustering also the runs of one pass.
+//
+// With an error the state is nil, although the Result may count files that were replaced before it.
 func Run(
 	ctx context.Context, t *tables.Table, base *tables.State, fence int64, r Rules,
 ) (*tables.State, Result, error) {
@@ -102,6 +104,9 @@ func mergeAndEvolve(
 
 	set := r.columnsOf(s)
 	set.Declare(r.Declared)
+
+	// A set's Version is 0 until its columns differ from the table's. Each turn first commits such a difference. The
+	// loop ends after the turn that follows a committed rewrite, or when a step changes neither files nor columns.
 	for {
 		s, err = evolveColumns(ctx, t, s, fence, set, r.Options)
 		if err != nil || m.Files > 0 {
@@ -212,6 +217,8 @@ func newPlanner(
 func (r *planner) write(
 	ctx context.Context, t *tables.Table, s *tables.State, files *manifest.Files, groups []rewrite.Group,
 ) ([]manifest.Added, error) {
+	// Copying a group's row groups without decoding them saves most of the work, but keeps every row and cell as it is.
+	// An erasure and a compacted table have rows to leave out, and a repair or a drop of values has cells to change.
 	joins := !r.Erasing && !s.Compacted()
 	needsRepair := func(f manifest.File) bool { return r.needsRepair(&f) }
 	for i := range groups {

@@ -14,22 +14,22 @@ import (
 // a backfill, such a file has all columns. But some of its cells are null or outdated, for example because the records'
 // schema was registered only after their copy. The zero value selects none.
 type Reconversion struct {
-	outdated   bool                  // korvet's files without a tally, or from before typedcolumns.SchemaRevision
-	engines    bool                  // engines' files, which may have copied the nulls of a missing schema
-	format     *typedcolumns.Format  // files of another format whose records this one may fill
-	columns    []typedcolumns.Column // files for which one of these was not widened
-	retired    []typedcolumns.Column // files that have one of these
-	registered map[schema.ID]bool    // files that missed one of these schemas
+	oldRevision bool                  // korvet's files without a tally, or from before typedcolumns.SchemaRevision
+	engines     bool                  // engines' files, which may have copied the nulls of a missing schema
+	format      *typedcolumns.Format  // files of another format whose records this one may fill
+	columns     []typedcolumns.Column // files for which one of these was not widened
+	retired     []typedcolumns.Column // files that have one of these
+	registered  map[schema.ID]bool    // files that missed one of these schemas
 }
 
 // ReconversionOf returns the selection that follows from the table alone, without the topic's settings and the registry.
 func ReconversionOf(s *tables.State) Reconversion {
 	columns := tables.TypedColumns(s.Metadata())
 	return Reconversion{
-		columns:  columns,
-		retired:  needlessColumns(s),
-		outdated: slices.ContainsFunc(columns, typedcolumns.Column.FromSchema),
-		engines:  s.Property(tables.MissedSchemasProperty) == "true",
+		columns:     columns,
+		retired:     needlessColumns(s),
+		oldRevision: slices.ContainsFunc(columns, typedcolumns.Column.FromSchema),
+		engines:     s.Property(tables.MissedSchemasProperty) == "true",
 	}
 }
 
@@ -48,7 +48,7 @@ func reconversionFor(
 	ctx context.Context, s *tables.State, files *manifest.Files, format typedcolumns.Format, schemas schema.Source,
 ) Reconversion {
 	r := ReconversionOf(s)
-	r.outdated = r.outdated || format.Decodes()
+	r.oldRevision = r.oldRevision || format.Decodes()
 	r.format = &format
 	r.registered = registered(ctx, schemas, files.MissingSchemas())
 	return r
@@ -59,9 +59,9 @@ func (r *Reconversion) Needs(f *manifest.File) bool {
 	if !f.Own() {
 		return r.engines
 	}
-	outdated := r.outdated && f.Revision() < typedcolumns.SchemaRevision
+	oldRevision := r.oldRevision && f.Revision() < typedcolumns.SchemaRevision
 	hasRetired := slices.ContainsFunc(r.retired, func(c typedcolumns.Column) bool { return f.Counts(c.ID) })
-	if outdated || hasRetired || len(f.MissedChanges(r.columns)) > 0 {
+	if oldRevision || hasRetired || len(f.MissedChanges(r.columns)) > 0 {
 		return true
 	}
 

@@ -23,7 +23,8 @@ import (
 //   - In a large table that would hold up copying for too long. The append goes ahead with both columns, Run backfills
 //     the old files in steps, and evolveColumns gives the pending column its name after the last one.
 //
-// Widen is only a shortcut. If anything stands in its way, it changes nothing and leaves the work to Run.
+// Widen is only a shortcut. If it takes too long, cannot read a file or loses a race, it changes nothing and leaves the
+// work to Run.
 
 const (
 	// widenTimeout limits the widening of a small table, because copying waits for it.

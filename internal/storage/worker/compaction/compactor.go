@@ -1,6 +1,6 @@
 // Package compaction implements log compaction in Redis, for topics without a table. It keeps the newest record of each
-// key at its offset, removes the others and frees their memory. Package iceberg/tables/compact does that for tiered
-// topics, whose records are not compacted in Redis.
+// key at its offset, and frees the memory of the others and of records without a key. Package iceberg/tables/compact
+// compacts tiered topics, whose records stay as they are in Redis.
 //
 // # When a pass runs
 //
@@ -20,7 +20,9 @@
 // # How memory is freed
 //
 // XDEL frees a stream's node only when its last entry goes, so removing records frees little. A stream that has become
-// sparse is therefore copied after the pass, and the copy replaces it: see package rewrite.
+// sparse is therefore rewritten after the pass, in one of two ways. Usually its entries are copied to a new stream, which
+// then replaces it. If Redis has no room for that, they are moved in small steps, each of which frees what it takes. A
+// move is the last resort, because the log is split between two streams meanwhile, and retention and copying must wait.
 package compaction
 
 import (

@@ -79,7 +79,7 @@ func (p *pass) plan(ctx context.Context) (due bool, err error) {
 		if p.dirty {
 			p.to = to
 		}
-		if p.dirty && !p.unstable { // otherwise mapKeys finds the time
+		if p.dirty && !p.unstable { // Before an open transaction, mapKeys sets toMs to the time of the last record.
 			p.toMs = s.cutoff
 		}
 	}
@@ -175,6 +175,8 @@ func (p *pass) mapKeys(ctx context.Context) error {
 	removeNow := p.status.Layout == record.RecordLayout // otherwise a record's id may be that of a whole batch
 	put := func(r *record.Record) bool {
 		p.scanned++
+
+		// A record with a key makes the previous one with that key obsolete. One without a key is obsolete itself.
 		obsolete, ok := redisstream.ID{Ms: ms, Seq: uint64(r.Offset)}, true
 		if r.Key != nil {
 			obsolete, ok = p.newest.put(r.Key, obsolete)

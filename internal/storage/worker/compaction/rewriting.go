@@ -10,8 +10,9 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/compaction/rewrite"
 )
 
-// A stream with at least minRewriteNodes nodes is rewritten if its fill ratio is below rewriteFill, or below
-// rewriteFillThrottled while producers are waiting for memory.
+// A stream's fill is its entries per node, compared with that before any were removed. A rewrite copies that share of
+// the stream to free the rest. So it waits until the fill is below rewriteFill, or below rewriteFillThrottled while
+// producers are waiting for memory. A stream with fewer than minRewriteNodes nodes has too little to free.
 const (
 	rewriteFill          = 0.7
 	rewriteFillThrottled = 0.9

@@ -69,7 +69,8 @@ func (s *state) dirtyEnough(to int64) bool {
 }
 
 // Under pressure any dirty record makes a pass due. A pass reads the whole log, so below throttledRatio it first waits
-// a millisecond for every restRecords clean records, which leaves Redis about nine tenths of its time.
+// a millisecond for every restRecords clean records, which is several times as long as reading them takes. Redis thus keeps
+// most of its time for clients.
 const (
 	throttledRatio = 0.05
 	restRecords    = 20

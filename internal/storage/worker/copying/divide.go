@@ -20,7 +20,8 @@ const (
 	maxPartitionWork = 1 << 30
 	// slackShare: a worker's share may be off by an eighth, if that saves cutting a partition.
 	slackShare = 8
-	// A round is busy if its records arrived at the least share in busyPeriod, or if it has backlogShares of them.
+	// Only a busy round is divided. Work is counted in the smallest share that is worth giving to a helper. A round is
+	// busy if its records arrived at a rate of one such share per busyPeriod, or if it has backlogShares of them.
 	busyPeriod    = 2 * time.Second
 	backlogShares = 32
 )

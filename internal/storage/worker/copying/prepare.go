@@ -213,6 +213,8 @@ func (c *Copier) planPartitions(ctx context.Context, j *Job, ends map[int32]int6
 		if len(uncopied(t, end)) == 0 || t.Status.Compaction.Moving { // a move takes entries out of sealed segments
 			continue
 		}
+
+		// The lag settings keep records in Redis. Under memory pressure that would stop producers, so they do not apply.
 		if j.Urgent && !t.Config.RemoteCopyDisable {
 			plans[t.Ref.Partition] = copyPlan{from: max(end, t.Status.LogStart), segments: uncopied(t, end)}
 			continue

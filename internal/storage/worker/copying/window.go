@@ -44,8 +44,8 @@ func newWindow(limit int64) *window {
 	return &window{limit: limit, extents: map[l0ref.Object]*extent{}, cutoff: math.MaxUint64}
 }
 
-// add includes a reference and reports whether later ones of its partition may still fit. Ranks must not fall within a
-// partition; lower ones are preferred.
+// add includes a reference and reports whether later ones of its partition may still fit. rank says how new the reference
+// is, and must not fall within a partition. Lower ranks are preferred.
 func (w *window) add(ref l0ref.Ref, rank uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -41,8 +41,8 @@ func (in *Input) laggingTopics() map[uuid.UUID]bool {
 	return lagging
 }
 
-// atSegmentLimit reports whether the open segment must be sealed at a time: by age if the partition is idle, or by size
-// if its leader has not rolled it. An empty segment is never sealed.
+// atSegmentLimit reports whether the open segment must be sealed at a time: by segment.ms or segment.bytes. A leader
+// does that when it appends, so this matters mostly for idle partitions. An empty segment is never sealed.
 func (p Partition) atSegmentLimit(nowMs uint64) bool {
 	c := p.Config
 	if !c.Segmented || p.Status.Length == 0 {

@@ -18,8 +18,8 @@ const (
 	minSealShare = 256
 )
 
-// MinSealBytes returns the fewest open bytes that are worth a commit. On a large Redis it stays within the memory that
-// a small topic may still use while the large ones are held back.
+// MinSealBytes returns the fewest open bytes that are worth a commit. Above LargeLimit, only small topics may still
+// append, up to RecordLimit. The result is a small part of that margin, so that they are sealed before they use it up.
 func MinSealBytes(u pressure.Usage) int64 {
 	return min(u.Limit/minSealShare, (u.RecordLimit()-u.LargeLimit())/8)
 }

@@ -3,7 +3,8 @@
 //
 // Only sealed segments are copied, so sealing decides when records reach the table. It is a trade-off: each seal leads
 // to a commit and a data file, and an early one makes that file small. A segment therefore stays open until there is a
-// Reason: Redis needs its memory, it has reached a limit, or its records are due in the table.
+// Reason: Redis needs its memory, it has reached a limit, or its records are due in the table. Outside this
+// package, an erasure seals too, and so does retention if expired records wait for their copy.
 //
 // Under memory pressure, the oldest copied segments are dropped, since consumers are least likely to want them. The
 // largest open segments are sealed, since they free the most memory for each file.
@@ -24,7 +25,7 @@ type Reason uint8
 
 // The reasons can be combined into a set with |. A segment with several gets the first.
 const (
-	// MemoryPressure means that the shard is above the high-water mark.
+	// MemoryPressure means that the shard is above the high-water mark, or was a few seconds ago.
 	MemoryPressure Reason = 1 << iota
 	// InlineShare means that inline batches are filling their share of the shard.
 	InlineShare

@@ -58,7 +58,7 @@ func (in *Input) inlineBacklog() bool {
 }
 
 // dueReferences picks the open segments with references to seal. A copy round downloads each L0 object once for all
-// segments that were sealed together. All partitions of a topic are therefore sealed at once, together with other
+// segments that were sealed together. All such segments of a topic are therefore sealed at once, with those of other
 // topics that are halfway to being due.
 func (in *Input) dueReferences() (picked []int) {
 	lastSeals := in.lastSealMidpoints()
@@ -100,7 +100,8 @@ func (p Partition) atTwiceItsAge() uint64 {
 }
 
 // lastSealMidpoints returns, by topic, the middle append time of its newest uncopied segment with references. Open
-// segments that began before that time were left behind when a leader rolled a single partition.
+// segments that began before that time were left behind when a leader rolled a single partition. One that
+// began later belongs with the next seal.
 func (in *Input) lastSealMidpoints() map[uuid.UUID]uint64 {
 	midpoints := map[uuid.UUID]uint64{}
 	for _, p := range in.Partitions {

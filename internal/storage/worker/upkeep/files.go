@@ -35,8 +35,9 @@ const (
 	// minFileTime is how long a round may maintain files while the next round waits, so that short ticks still leave
 	// time for merges.
 	minFileTime = 10 * time.Second
-	// stableFor is how long the worker's lease and the Redis instance must be unchanged before files are deleted. After
-	// a failover, files may be in use that this process does not know of.
+	// stableFor is how long the worker's lease and the Redis instance must be unchanged before the routine deletion of
+	// files. After a failover, files may be in use that this process does not know of. A low disk and an erasure cannot
+	// wait that long, and have checks of their own.
 	stableFor = time.Hour
 )
 
@@ -165,7 +166,7 @@ func followTopic(
 
 // merge decides which kinds of rewrite may run now, and runs one bounded step of them. Package merge chooses the files.
 //
-// It is called at every tick, and then always repairs the files that give wrong query results. All else waits until a
+// Whenever a tick has time for the table, it repairs the files that give wrong query results. All else waits until a
 // merge is due, every mergeEvery, so that small files can gather and engines have time to commit in between. Light
 // partitions, crowded tables, sparse files and trims do not wait.
 func (m *Maintainer) merge(
@@ -175,8 +176,15 @@ func (m *Maintainer) merge(
 		return nil
 	}
 
-	// Three things stop the optional rewrites: the operator's setting, a disk that is running full (a merge needs room,
-	// and its old files are deleted only later), and a pause that lets an engine get its own commit through.
+	// Repairs always run. The other rewrites stop as follows:
+	//
+	//	                    merges and new spans   backlog   trims and sparse files
+	//	NoMerge             stop                   runs      trims run
+	//	disk is low         stop                   stops     run
+	//	paused for engine   stop                   stops     stop
+	//
+	// A merge needs room, and its old files are deleted only later. Trims and sparse files free space in the end, so a
+	// low disk overrides a pause, which otherwise lets an engine get its own commit through.
 	noMerge := settings.NoMerge || settings.DiskLow
 	paused := s.MergesPaused(m.Now()) && !settings.DiskLow
 	noMerge = noMerge || paused
@@ -187,8 +195,6 @@ func (m *Maintainer) merge(
 	settings.Merge.Skip = topic.unreadable
 	settings.Merge.Trim = topic.trims.due
 	settings.Merge.RewriteUntil = merge.RewriteUntil(s)
-
-	// Trims and sparse files are rewritten even on a full disk, because only that frees their space in the end.
 	if paused || settings.DiskLow {
 		settings.Merge.RewriteUntil = 0
 		settings.Merge.DropValues = false
@@ -214,7 +220,10 @@ func (m *Maintainer) merge(
 		}
 		return err
 	}
-	if due && !merged.More { // otherwise the merge continues at the next tick
+
+	// An unfinished merge continues at the next tick. One that has lost to another writer waits for its next turn, which
+	// leaves the table to that writer.
+	if due && !merged.More {
 		topic.nextMerge = m.now().Add(mergeEvery)
 	}
 	if !merged.More && m.now().After(topic.nextReread) {

@@ -112,7 +112,7 @@ func (m *Maintainer) historyStarts(
 }
 
 // historyFrom returns the offset at which a new history begins: the log start from before the setting took effect. The
-// rows below it must go, since an earlier version may have deleted their records without recording that.
+// rows below it must go, since an earlier release may have deleted their records without recording that.
 func (p *Partition) historyFrom() int64 {
 	if p.Status.TableHistory {
 		return p.Status.HistoryFrom

@@ -52,7 +52,7 @@ type Settings struct {
 	Merge     merge.Rules
 	NoMerge   bool          // files that give wrong query results are still rewritten
 	NoDelete  bool          // disables reclaim and sweep
-	DiskLow   bool          // tables give up their history, and small files are not merged
+	DiskLow   bool          // tables give up their earlier snapshots, and small files are not merged
 	OrphanAge time.Duration // the age at which an unreferenced file is deleted
 }
 

@@ -15,11 +15,11 @@ import (
 )
 
 // Retention has two halves. The worker's tick applies it to the records in Redis (see its retention.go), and this file
-// to the older ones that only the table holds. Both raise the same log start in Redis. That alone hides records from
+// to those that have been copied to the table. Both raise the same log start in Redis. That alone hides records from
 // consumers, and files are dropped or trimmed afterwards. Time is that of the append, so a producer's wrong timestamp
 // cannot make records expire early or stay for ever.
 
-// retain raises each partition's log start as far as retention applies to records that only the table holds, and
+// retain raises each partition's log start as far as retention applies to the copied records, and
 // restores a log start that Redis has lost from the table. It then drops the files that lie wholly below the table's
 // starts.
 func (m *Maintainer) retain(
@@ -122,7 +122,7 @@ func ignoreConflict(err error) error {
 }
 
 // retentionStart returns the log start that retention gives for a partition's data files, which are sorted by offset.
-// It goes no further than the records that only Redis holds: the tick applies retention to those.
+// It stops before the records that only Redis holds: the tick applies retention to those.
 func (m *Maintainer) retentionStart(
 	ctx context.Context, table *tables.Table, p *Partition, files []manifest.File, s *tables.State,
 ) (int64, error) {
@@ -154,8 +154,9 @@ func (m *Maintainer) retentionStart(
 			startByTime = min(status.LocalStart, s.Ends[p.Ref.Partition])
 		}
 
-		// The start stops after the last expired row, and not before the first row to keep: see afterRows. Only if all
-		// rows have expired, and no transaction can have left offsets without rows, does it go on to the table's end.
+		// startByTime is now the first row to keep. There may be offsets without rows before it, and a consumer that is
+		// positioned there has missed nothing. So the start goes back to the end of the last expired file. That is
+		// needless if all rows have expired, unless transactions have left their markers after the last row.
 		allExpired := !found && len(files) > 0
 		if s.Transactional() || !allExpired {
 			startByTime = min(startByTime, afterRows(files, startByTime))
@@ -200,6 +201,7 @@ func (m *Maintainer) firstAppended(
 // startByBytes returns the log start that retention.bytes gives. The oldest files are dropped as long as the remaining
 // files and the uncopied records in Redis still reach the limit. Uncopied is judged by end, the table's end when the
 // files were listed, and not by the tiered end in Redis: copies continue meanwhile, and no record may count twice.
+// A copied record thus counts with its size in Parquet, and any other with its memory in Redis.
 func (p *Partition) startByBytes(files []manifest.File, end int64) int64 {
 	limit := p.Config.RetentionBytes
 	if limit < 0 || !p.Config.Delete {

@@ -24,7 +24,7 @@ const (
 	// expiryGrace is how long expired rows wait for that rewrite. Some readers cannot apply position deletes, so a
 	// topic that only expires should have none.
 	expiryGrace = 50 * time.Minute
-	// smallFileShare is the fraction of the target file size up to which a rewrite costs no more than position deletes.
+	// Up to the target file size divided by smallFileShare, a rewrite costs no more than position deletes.
 	smallFileShare = 128
 	// storeStartsEvery is how often log starts that only expiry has moved are stored in the table.
 	storeStartsEvery = 10 * time.Minute

@@ -15,7 +15,7 @@ require_line() {
     status=1
   fi
 }
-require_line internal/cli/version.go "const release = \"$version\""
+require_line internal/cli/version/version.go "const Release = \"$version\""
 require_line deploy/helm/korvet/Chart.yaml "version: $version"
 require_line deploy/helm/korvet/Chart.yaml "appVersion: $version"
 require_line CHANGELOG.md "## $version"

@@ -11,13 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/korvet-io/korvet/internal/cli/connection"
+	"github.com/korvet-io/korvet/internal/cli/usage"
 	"github.com/korvet-io/korvet/internal/config"
 )
-
-// unreachableError is a failure to connect to any of the bootstrap brokers.
-type unreachableError struct{ error }
-
-func (e unreachableError) Unwrap() error { return e.error }
 
 // nextStep returns what to do about a command's error, or "" if there is nothing to add to the error's own text.
 func nextStep(cmd *cobra.Command, err error) string {
@@ -25,11 +22,11 @@ func nextStep(cmd *cobra.Command, err error) string {
 		return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 	}
 	switch {
-	case errors.As(err, new(usageError)):
+	case usage.IsError(err):
 		return fmt.Sprintf("Run '%s --help' for usage.", cmd.CommandPath())
-	case cmd.Flags().Lookup("schema-registry") != nil && registryAdvice(err) != "":
-		return registryAdvice(err)
-	case errors.As(err, new(unreachableError)):
+	case cmd.Flags().Lookup("schema-registry") != nil && connection.RegistryAdvice(err) != "":
+		return connection.RegistryAdvice(err)
+	case errors.As(err, new(connection.UnreachableError)):
 		return "Start a broker with 'korvet server', or give its address with -b, " + config.BootstrapVariable +
 			" or a profile."
 	case is(kerr.UnknownTopicOrPartition):

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/cli/version"
 )
 
 func TestConfigPrintsValuesWithTheirOriginAndMasksSecrets(t *testing.T) {
@@ -71,7 +73,7 @@ func TestInvalidCommandLinesExitWith2(t *testing.T) {
 
 func TestVersionIsPrinted(t *testing.T) {
 	t.Parallel()
-	if code, out, _ := newHome(t).run("version"); code != 0 || !strings.HasPrefix(out, "korvet "+release) {
+	if code, out, _ := newHome(t).run("version"); code != 0 || !strings.HasPrefix(out, "korvet "+version.Release) {
 		t.Errorf("exit %d, said %s", code, out)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/cli/duckdbinstall"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -34,7 +35,7 @@ func TestDemoRunsDuringADownloadAndQueriesOnceDuckDBIsThere(t *testing.T) {
 
 	h := newHome(t)
 	dir := filepath.Join(h.dir, "duckdb")
-	h.vars = []string{"PIP_INDEX_URL=" + index.URL, duckDBDirVariable + "=" + dir}
+	h.vars = []string{"PIP_INDEX_URL=" + index.URL, duckdbinstall.DirVariable + "=" + dir}
 	r := h.start(h.demo("--no-download=false")...)
 	r.says("sql: fetching DuckDB")
 	r.says("total_out=")
@@ -50,7 +51,7 @@ func TestDemoRunsDuringADownloadAndQueriesOnceDuckDBIsThere(t *testing.T) {
 
 func TestDemoOfAClusterShowsTheQuery(t *testing.T) {
 	h := newHome(t)
-	h.vars = []string{duckDBDirVariable + "=" + harness.InstalledDuckDB(t)}
+	h.vars = []string{duckdbinstall.DirVariable + "=" + harness.InstalledDuckDB(t)}
 	t.Parallel()
 	r := h.start(h.demo("--machines", "3")...)
 	awaitChangingResult(t, r)

@@ -4,11 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -149,25 +146,5 @@ func TestDoctorComparesClocks(t *testing.T) {
 		if !regexp.MustCompile(want).MatchString(fmt.Sprint(findings[1:])) {
 			t.Errorf("skew %v: %v", skew, findings)
 		}
-	}
-}
-
-func TestDoctorReadsThePackagedSettings(t *testing.T) {
-	dir := t.TempDir()
-	tables := filepath.Join(dir, "tables")
-	for name, text := range map[string]string{"korvet.yml": "korvet.storage.remote.path: file://" + tables,
-		"environment": "# a=b\nKORVET_REDIS_PASSWORD='a b'\nKORVET_BROKER_ID=9\n"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	c, findings := new(doctorFlags).loadSettings(&env{vars: []string{"KORVET_BROKER_ID=2"}, err: io.Discard,
-		serviceFile: filepath.Join(dir, "korvet.yml")}, false)
-	if c == nil || c.Storage.Remote.Path != "file://"+tables || c.Redis.Password != "a b" || c.Broker.ID != 2 {
-		t.Fatalf("%+v, %+v", c, findings)
-	}
-	_, findings = doctor.Check{Subject: c.Storage.Remote.Path}.Store(t.Context(), objstore.S3{})
-	if _, err := os.Stat(tables); err == nil || findings[0].Level != redischeck.Warning {
-		t.Errorf("the service's directory must be reported, not created: %+v", findings)
 	}
 }

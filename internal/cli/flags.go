@@ -1,15 +1,14 @@
 package cli
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/korvet-io/korvet/internal/cli/connection"
 	"github.com/korvet-io/korvet/internal/config/location"
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -40,10 +39,10 @@ func useCommonParsers(cmd *cobra.Command) {
 	}
 }
 
-// takesPath reports whether a flag's help calls its value a file or directory. A commandConfigFlag is found by its type,
+// takesPath reports whether a flag's help calls its value a file or directory. A connection.CommandConfigFlag is found by its type,
 // so it cannot be wrapped, and reads its path itself.
 func takesPath(f *pflag.Flag) bool {
-	_, readsItself := f.Value.(commandConfigFlag)
+	_, readsItself := f.Value.(connection.CommandConfigFlag)
 	name, _ := pflag.UnquoteUsage(f)
 	return !readsItself && (name == "file" || name == "directory")
 }
@@ -81,52 +80,4 @@ func normalizeInts(text string) (_ string, err error) {
 		}
 	}
 	return strings.Join(items, ","), nil
-}
-
-// trimEach removes the padding around each item, in place.
-func trimEach(items []string) []string {
-	for i := range items {
-		items[i] = units.Trim(items[i])
-	}
-	return items
-}
-
-// warnAboutNames reports names of groups or transactional ids that are valid, but probably mistyped.
-func (e *env) warnAboutNames(kind string, names ...string) {
-	for _, name := range names {
-		if warning := units.NameWarning(name); warning != "" {
-			e.warn(fmt.Sprintf("%s %q %s", kind, name, warning))
-		}
-	}
-}
-
-// parseTopicConfigs reads --config name=value flags.
-func parseTopicConfigs(flags []string, warn func(string)) (map[string]*string, error) {
-	return parseTopicSettings("--config", flags, warn)
-}
-
-// parseTopicSettings reads the name=value arguments of a repeatable option.
-func parseTopicSettings(option string, flags []string, warn func(string)) (map[string]*string, error) {
-	configs := map[string]*string{}
-	given := newSingleValues(warn)
-	for _, flag := range flags {
-		name, text, ok := strings.Cut(flag, "=")
-		name = units.Trim(name)
-		if !ok || name == "" {
-			return nil, fmt.Errorf("%s %s: write it as name=value", option, flag)
-		}
-		if strings.Contains(text, "=") {
-			return nil, fmt.Errorf("%s %s: repeat %s for each setting", option, flag, option)
-		}
-		value, err := topicconfig.ParseSetting(name, text)
-		if err != nil {
-			return nil, fmt.Errorf("%s %w", option, err)
-		}
-		if warning := topicconfig.SettingWarning(name, text); warning != "" {
-			warn(warning)
-		}
-		given.add(option+" "+name, value)
-		configs[name] = &value
-	}
-	return configs, nil
 }

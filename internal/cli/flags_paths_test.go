@@ -6,11 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/korvet-io/korvet/internal/cli/process"
 )
 
 func TestEveryPathFlagExpandsTheHomeDirectory(t *testing.T) {
 	t.Setenv("HOME", "/home/ann")
-	for commands := []*cobra.Command{newRoot(&env{})}; len(commands) > 0; commands = commands[1:] {
+	for commands := []*cobra.Command{newRoot(&process.Env{})}; len(commands) > 0; commands = commands[1:] {
 		cmd := commands[0]
 		commands = append(commands, cmd.Commands()...)
 

@@ -7,12 +7,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestEveryRepeatedFlagKeepsItsValuesOrWarns(t *testing.T) {
 	var stderr strings.Builder
-	e := &env{err: &stderr}
+	e := &process.Env{Err: &stderr}
 	checked := 0
 	for queue := newRoot(e).Commands(); len(queue) > 0; queue = append(queue[1:], queue[0].Commands()...) {
 		cmd := queue[0]
@@ -22,17 +23,17 @@ func TestEveryRepeatedFlagKeepsItsValuesOrWarns(t *testing.T) {
 
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			first, second := twoValues(f)
-			e.args = []string{"--" + f.Name + "=" + first, "--" + f.Name + "=" + second}
-			if err := cmd.Flags().Parse(e.args); err != nil {
+			e.Args = []string{"--" + f.Name + "=" + first, "--" + f.Name + "=" + second}
+			if err := cmd.Flags().Parse(e.Args); err != nil {
 				t.Fatalf("%s: %v", cmd.CommandPath(), err)
 			}
 
 			stderr.Reset()
-			e.warnOfRepeatedFlags(cmd.Flags())
+			warnOfRepeatedFlags(e, cmd.Flags())
 			warned := strings.Contains(stderr.String(), "--"+f.Name+" is given more than once")
 			kept := strings.Contains(f.Value.String(), first) && strings.Contains(f.Value.String(), second)
 			if warned == kept {
-				t.Errorf("%s %s: the value is %s, with the warning %q", cmd.CommandPath(), e.args, f.Value, &stderr)
+				t.Errorf("%s %s: the value is %s, with the warning %q", cmd.CommandPath(), e.Args, f.Value, &stderr)
 			}
 			checked++
 		})

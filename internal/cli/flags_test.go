@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
@@ -16,7 +16,7 @@ func TestEveryNumberAndDurationFlagUsesTheCommonParsers(t *testing.T) {
 	cases := map[string][2]string{"int": number, "int16": number, "int32": number, "int64": number,
 		"int32Slice": {"010, 09", "[10,9]"}, "duration": {"1D", "24h0m0s"}}
 	checked := 0
-	for queue := []*cobra.Command{newRoot(&env{})}; len(queue) > 0; queue = append(queue[1:], queue[0].Commands()...) {
+	for queue := []*cobra.Command{newRoot(&process.Env{})}; len(queue) > 0; queue = append(queue[1:], queue[0].Commands()...) {
 		queue[0].Flags().VisitAll(func(f *pflag.Flag) {
 			if c, ok := cases[f.Value.Type()]; ok {
 				checked++
@@ -42,12 +42,6 @@ func TestTopicConfigsTakeUnits(t *testing.T) {
 		if got, err := topicconfig.ParseSetting(c[0], c[1]); err != nil || got != c[2] {
 			t.Errorf("%s=%s: got %s, %v, want %s", c[0], c[1], got, err, c[2])
 		}
-	}
-}
-
-func TestBootstrapListIgnoresSpacesAndListenerNames(t *testing.T) {
-	if got := seedBrokers("PLAINTEXT://a:1, [::1]:2,"); !slices.Equal(got, []string{"a:1", "[::1]:2"}) {
-		t.Errorf("%q", got)
 	}
 }
 

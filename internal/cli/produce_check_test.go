@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/messages"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
 )
 
@@ -48,7 +49,7 @@ func TestARefusedFileSendsNothing(t *testing.T) {
 	s.prints("consume t -e", `{"id":1,"v":"a"}`+"\n"+`{"v":"b","id":2}`+"\n")
 
 	largest := &kgo.Record{Key: []byte("k")}
-	for batchBytes(largest) < 1000 {
+	for messages.BatchBytes(largest) < 1000 {
 		largest.Value = append(largest.Value, 'x')
 	}
 	s.expect("", "produce t -k k"+fileFlag(t, string(largest.Value)), exitOK)

@@ -55,7 +55,7 @@ func (l *lossyLink) relay(client net.Conn, target string) {
 // failsToProduce returns the option with which a failing command says that it can be continued.
 func (s shell) failsToProduce(input, line, message string) string {
 	s.t.Helper()
-	var result produceResult
+	var result struct{ Resume string }
 	if err := json.Unmarshal([]byte(s.expect(input, line+" --json", exitError, message, "--resume")), &result); err != nil {
 		s.t.Fatal(err)
 	}

@@ -3,8 +3,6 @@ package cli
 import (
 	"strings"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestProduceLoadsFiles(t *testing.T) {
@@ -34,26 +32,4 @@ func TestProduceLoadsFiles(t *testing.T) {
 	s.expect(orderV1, "schemas register orders-value - --type avro"+registry, exitOK)
 	s.expect("city,id\n12,9007199254740993\nUlm,", "produce orders --format csv"+registry, exitError, `line 3: .*"id"`)
 	s.prints("consume orders -e --decode"+registry, `{"id":9007199254740993,"city":"12"}`+"\n")
-}
-
-func TestEveryFormatReadsRecordsUpToTheTopicsLimit(t *testing.T) {
-	t.Parallel()
-	text := strings.Repeat("x", 20<<20)
-	object := `{"value":"` + text + `"}`
-	for format, c := range map[string]struct{ input, want string }{
-		"lines": {text + "\r\n", text}, "raw": {text, text}, "json": {object, text},
-		"documents": {object, object}, "csv": {"value\n" + text, object},
-	} {
-		for limit, want := range map[int]string{1 << 20: "", 30 << 20: c.want} {
-			input := recordInput{format: format, topicLimit: func() int { return limit }}
-			var got string
-			err := input.read(strings.NewReader(c.input), func(_ int, r *kgo.Record) error {
-				got += string(r.Value)
-				return nil
-			})
-			if got != want || (err != nil) != (want == "") {
-				t.Errorf("%s with a limit of %d: %d bytes, %v", format, limit, len(got), err)
-			}
-		}
-	}
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"io"
-	"log/slog"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,10 +10,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/cli/demo"
-	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/cli/connection"
+	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
 )
@@ -88,14 +86,15 @@ func TestReportsFollowTheCallersACLs(t *testing.T) {
 
 // expectChangesDenied sends the requests for changes, which the commands do not get to without the ACLs.
 func expectChangesDenied(t *testing.T, login string) {
-	var f connectionFlags
+	var f connection.Flags
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	f.define(flags)
+	f.Define(flags)
 	if err := flags.Parse(strings.Fields(login)); err != nil {
 		t.Fatal(err)
 	}
-	(&env{err: io.Discard}).resolveConnections(flags)
-	client, err := f.connect(t.Context(), "test")
+	e := &process.Env{Err: io.Discard}
+	connection.ResolveAll(e, flags)
+	client, err := f.Connect(t.Context(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,35 +105,5 @@ func expectChangesDenied(t *testing.T, login string) {
 	}
 	if err := kafkaadmin.Upgrade(t.Context(), client, metadata.NewestFormat, time.Minute); !kafkaadmin.IsDenied(err) {
 		t.Errorf("an upgrade without ALTER on the cluster: %v", err)
-	}
-}
-
-func TestCommandsUseTheDemoOnlyForLackOfAnotherCluster(t *testing.T) {
-	t.Setenv("XDG_DATA_HOME", t.TempDir())
-	dir, _ := demo.DefaultDir()
-	child, err := redisproc.Start(t.Context(),
-		redisproc.Options{Dir: dir, Binary: redisproc.System(io.Discard).Ensure, Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer child.Stop(t.Context())
-
-	standard := redistest.Start(t)
-	c := config.Defaults()
-	c.Redis.Host, c.Redis.Port = "127.0.0.1", standard.Port
-	c.Redis.Namespace = c.Namespace
-	usesDemo := func(vars ...string) bool {
-		return new(redisFlags).orDemo(&env{vars: vars, err: io.Discard}, c).Redis.URI == "redis://"+child.Addr()
-	}
-
-	if !usesDemo() {
-		t.Error("an unused Redis at the default address hides the demo")
-	}
-	if usesDemo(config.BootstrapVariable + "=broker.example:9092") {
-		t.Error("the demo replaces a named cluster")
-	}
-	standard.Do("HSET", "korvet:meta", "cluster_id", "one")
-	if usesDemo() {
-		t.Error("the demo replaces the installation at the default address")
 	}
 }

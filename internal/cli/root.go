@@ -17,7 +17,36 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/cli/aclscmd"
+	"github.com/korvet-io/korvet/internal/cli/backupcmd"
+	"github.com/korvet-io/korvet/internal/cli/certificatescmd"
+	"github.com/korvet-io/korvet/internal/cli/clustercmd"
+	"github.com/korvet-io/korvet/internal/cli/completion"
+	"github.com/korvet-io/korvet/internal/cli/configcmd"
+	"github.com/korvet-io/korvet/internal/cli/connection"
+	"github.com/korvet-io/korvet/internal/cli/consumecmd"
+	"github.com/korvet-io/korvet/internal/cli/democmd"
+	"github.com/korvet-io/korvet/internal/cli/doctorcmd"
+	"github.com/korvet-io/korvet/internal/cli/duckdbcmd"
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/cli/groupscmd"
+	"github.com/korvet-io/korvet/internal/cli/initcmd"
+	"github.com/korvet-io/korvet/internal/cli/migratecmd"
+	"github.com/korvet-io/korvet/internal/cli/process"
+	"github.com/korvet-io/korvet/internal/cli/producecmd"
+	"github.com/korvet-io/korvet/internal/cli/profilecmd"
+	"github.com/korvet-io/korvet/internal/cli/recovercmd"
+	"github.com/korvet-io/korvet/internal/cli/rediscmd"
+	"github.com/korvet-io/korvet/internal/cli/schemascmd"
+	"github.com/korvet-io/korvet/internal/cli/servercmd"
+	"github.com/korvet-io/korvet/internal/cli/settings"
+	"github.com/korvet-io/korvet/internal/cli/sqlcmd"
+	"github.com/korvet-io/korvet/internal/cli/tablescmd"
+	"github.com/korvet-io/korvet/internal/cli/topicscmd"
+	"github.com/korvet-io/korvet/internal/cli/upgradecmd"
+	"github.com/korvet-io/korvet/internal/cli/usage"
+	"github.com/korvet-io/korvet/internal/cli/userscmd"
+	"github.com/korvet-io/korvet/internal/cli/version"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/setup"
 )
@@ -31,40 +60,16 @@ const (
 	exitIncomplete = 3
 )
 
-// env holds the process's environment and standard streams.
-type env struct {
-	vars     []string // environment variables
-	settings []string // --korvet.* flags
-	args     []string // the rest of the command line
-	in       io.Reader
-	out      io.Writer // standard output, with control characters escaped
-	rawOut   io.Writer // standard output as it is
-	err      io.Writer
-
-	serviceFile string                // the installed service's settings; empty: none
-	serviceVars int                   // how many variables at the end of vars are the service's
-	service     func() *setup.Service // finds the installed service, or returns nil
-	httpPort    string                // of a broker that cannot say where its HTTP port is
-}
-
-// usageError reports an invalid command line.
-type usageError struct{ error }
-
-// childStatus is the exit status of a program that the command ran, and that has reported its own failure.
-type childStatus int
-
-func (s childStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }
-
 // Run executes a command line and returns the exit code. The first SIGINT, SIGTERM or SIGHUP cancels the command's
 // context. Further signals are ignored, so that everything, including child processes, shuts down in order.
 func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
-	settings, args := config.SplitFlags(args)
+	settingFlags, args := config.SplitFlags(args)
 	checked := &checkedWriter{out: out}
-	e := &env{vars: vars, settings: settings, in: in, out: escape.Writer(checked), rawOut: out, err: stderr,
-		serviceFile: serviceFile, service: setup.FindService, httpPort: "8080"}
+	e := &process.Env{Vars: vars, Settings: settingFlags, In: in, Out: escape.Writer(checked), RawOut: out, Err: stderr,
+		ServiceFile: settings.ServiceFile, Service: setup.FindService, HTTPPort: "8080"}
 	root := newRoot(e)
-	e.args = protectComments(root, args)
-	root.SetArgs(e.args)
+	e.Args = sqlcmd.ProtectComments(root, args)
+	root.SetArgs(e.Args)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -82,17 +87,17 @@ func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 	if err = cmp.Or(err, checked.failure()); err == nil {
 		return exitOK
 	}
-	if status, ok := errors.AsType[childStatus](err); ok {
+	if status, ok := errors.AsType[sqlcmd.ChildStatus](err); ok {
 		return int(status)
 	}
 	printError(stderr, err)
 	if advice := nextStep(command, err); advice != "" {
 		fmt.Fprintln(stderr, advice)
 	}
-	if errors.As(err, new(usageError)) {
+	if usage.IsError(err) {
 		return exitUsage
 	}
-	if errors.Is(err, errIncomplete) {
+	if errors.Is(err, tablescmd.ErrIncomplete) {
 		return exitIncomplete
 	}
 	return exitError
@@ -107,7 +112,7 @@ func stopSignals() []os.Signal {
 	return []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}
 }
 
-func newRoot(e *env) *cobra.Command {
+func newRoot(e *process.Env) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "korvet",
 		Short: "A Kafka broker that stores records in Redis Streams and Iceberg tables",
@@ -115,36 +120,38 @@ func newRoot(e *env) *cobra.Command {
   korvet server &
   echo hello | korvet produce greetings
   korvet consume greetings --from-beginning`,
-		Version:       version(),
+		Version:       version.String(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          noArgs,
+		Args:          usage.NoArgs,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			if len(e.settings) > 0 && cmd.Annotations[takesSettings] == "" {
-				name, _, _ := strings.Cut(e.settings[0], "=") // the value may be a password
-				return usageError{fmt.Errorf("%s takes no settings: remove %s", cmd.CommandPath(), name)}
+			if len(e.Settings) > 0 && cmd.Annotations[settings.AnnotationKey] == "" {
+				name, _, _ := strings.Cut(e.Settings[0], "=") // the value may be a password
+				return usage.Errorf("%s takes no settings: remove %s", cmd.CommandPath(), name)
 			}
-			e.warnOfRepeatedFlags(cmd.Flags())
-			e.resolveConnections(cmd.Flags())
+			warnOfRepeatedFlags(e, cmd.Flags())
+			connection.ResolveAll(e, cmd.Flags())
 
-			command := direct.Command{Name: cmd.CommandPath(), SudoUser: variable(e.vars, "SUDO_USER"), Warn: e.warn}
+			command := direct.Command{Name: cmd.CommandPath(), SudoUser: e.Variable("SUDO_USER"), Warn: e.Warn}
 			cmd.SetContext(direct.WithCommand(cmd.Context(), command))
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.SetIn(e.in)
-	root.SetOut(e.rawOut)
-	root.SetErr(e.err)
+	root.SetIn(e.In)
+	root.SetOut(e.RawOut)
+	root.SetErr(e.Err)
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(newServer(e), newWorker(e), newDemo(e), newConfig(e), newTopics(e), newGroups(e), newACLs(e),
-		newUsers(e), newMigrate(e), newRedis(e), newCluster(e), newTables(e), newRecover(e), newUpgrade(e),
-		newBackup(e), newVersion(e), newHealthcheck(e))
-	root.AddCommand(newProduce(e), newConsume(e), newSQL(e), newDuckDB(e), newSchemas(e), newDoctor(e), newProfile(e))
-	root.AddCommand(newGet(e), newInit(e), newCertificates(e))
-	root.SetVersionTemplate(versionLine())
+	topics := topicscmd.New(e)
+	topics.AddCommand(producecmd.New(e), consumecmd.New(e)) // rpk has them here
+	root.AddCommand(servercmd.New(e), servercmd.NewWorker(e), democmd.New(e), configcmd.New(e), topics, groupscmd.New(e), aclscmd.New(e),
+		userscmd.New(e), migratecmd.New(e), rediscmd.New(e), clustercmd.New(e), tablescmd.New(e), recovercmd.New(e), upgradecmd.New(e),
+		backupcmd.New(e), newVersion(e), servercmd.NewHealthcheck(e))
+	root.AddCommand(producecmd.New(e), consumecmd.New(e), sqlcmd.New(e), duckdbcmd.New(e), schemascmd.New(e), doctorcmd.New(e), profilecmd.New(e))
+	root.AddCommand(consumecmd.NewGet(e), initcmd.New(e), certificatescmd.New(e))
+	root.SetVersionTemplate(version.Line())
 	useCommonParsers(root)
-	e.addCompletions(root)
+	completion.Add(e, root)
 	return root
 }
 
@@ -153,10 +160,10 @@ func flagError(cmd *cobra.Command, err error) error {
 	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
 		err = cmp.Or(cmd.ValidateArgs(cmd.Flags().Args()), err)
 	}
-	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && !errors.As(err, new(usageError)) {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && !usage.IsError(err) {
 		err = fmt.Errorf("%w%s", err, flagHint(cmd, unknown.GetSpecifiedName()))
 	}
-	return usageError{err}
+	return usage.Error(err)
 }
 
 // flagHint suggests what to write instead of an unknown flag, which often comes from kcat or Kafka's tools.
@@ -176,12 +183,14 @@ func flagHint(cmd *cobra.Command, name string) string {
 	return "; did you mean " + strings.Join(similar, " or ") + "?"
 }
 
-// takesSettings annotates commands that take --korvet.* flags.
-const takesSettings = "korvet.settings"
-
-var settingsAnnotation = map[string]string{takesSettings: "yes"}
-
-const settingsHelp = `
-
-Every setting can also be given as a flag, such as --korvet.broker.port=9093. 'korvet config' lists them, and
-docs/reference/settings.md explains them.`
+func newVersion(e *process.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "version",
+		Short: "Print the version",
+		Args:  usage.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			_, err := fmt.Fprint(e.Out, version.Line())
+			return err
+		},
+	}
+}

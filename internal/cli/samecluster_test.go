@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
 )
 
@@ -25,12 +26,12 @@ func (d defaults) run(t *testing.T, line string) (warnings string, _ error) {
 	}
 	var out, stderr output
 	framed := strings.NewReader("\x00\x00\x00\x00\x01x") // a value that names schema 1
-	e := &env{
-		in: framed, out: &out, rawOut: &out, err: &stderr, httpPort: address.Port(), serviceFile: d.settings,
+	e := &process.Env{
+		In: framed, Out: &out, RawOut: &out, Err: &stderr, HTTPPort: address.Port(), ServiceFile: d.settings,
 	}
 	args := strings.Fields(line)
 	for strings.Contains(args[0], "=") {
-		e.vars = append(e.vars, args[0])
+		e.Vars = append(e.Vars, args[0])
 		args = args[1:]
 	}
 
@@ -136,11 +137,5 @@ func TestAnotherProgramOnTheHTTPPortGetsNoLogin(t *testing.T) {
 	said, err := d.run(t, "schemas delete s -b "+mapped.BootstrapServers+login)
 	if !strings.Contains(said, "acting on registry "+mapped.SchemaRegistry) {
 		t.Errorf("without ACLs, and with another program on the advertised port: %s%v", said, err)
-	}
-
-	address, _ := url.Parse(stranger.URL) // it is valid
-	_, err = (&httpPort{connection: &connectionFlags{}, candidates: []*url.URL{address}}).find(t.Context())
-	if !strings.Contains(fmt.Sprint(err), "does not identify itself") {
-		t.Errorf("with another program on the only port: %v", err)
 	}
 }

@@ -12,6 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/cli/process"
+	"github.com/korvet-io/korvet/internal/cli/serve"
+	"github.com/korvet-io/korvet/internal/cli/servercmd"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness/latency"
 )
@@ -19,7 +22,7 @@ import (
 // ephemeral is a server that has printed its addresses.
 type ephemeral struct {
 	*running
-	addresses
+	serve.Addresses
 }
 
 // startEphemeral starts a server on free ports, whose temporary directory is in the home.
@@ -32,7 +35,7 @@ func (h home) startEphemeral(variables []string, flags ...string) ephemeral {
 	cmd.Stdout = &line
 	e := ephemeral{running: h.startCommand(cmd)}
 	eventually(h.t, "the addresses; the log:\n", e.out, func() bool { return strings.HasSuffix(line.String(), "\n") })
-	if err := json.Unmarshal([]byte(line.String()), &e.addresses); err != nil {
+	if err := json.Unmarshal([]byte(line.String()), &e.Addresses); err != nil {
 		h.t.Fatalf("the server printed %s: %v", &line, err)
 	}
 	return e
@@ -63,7 +66,7 @@ func TestEphemeralServersAreSeparateAndLeaveNothing(t *testing.T) {
 	h := newHome(t)
 	stopped, killed := h.startEphemeral(nil), h.startEphemeral(nil)
 	if !strings.HasPrefix(stopped.BootstrapServers, "127.0.0.1:") || !strings.HasPrefix(stopped.Console, "http://127.0.0.1:") {
-		t.Errorf("addresses %+v, want loopback", stopped.addresses)
+		t.Errorf("addresses %+v, want loopback", stopped.Addresses)
 	}
 	if code, _, stderr := h.run("topics", "create", "events", "--table", "json", "-b", stopped.BootstrapServers); code != 0 {
 		t.Fatal(stderr)
@@ -170,7 +173,7 @@ func TestServerHelpNamesTenSettingsThatExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	listed := regexp.MustCompile(`(?m)^  --(korvet\S+)=`).FindAllStringSubmatch(serverHelp, -1)
+	listed := regexp.MustCompile(`(?m)^  --(korvet\S+)=`).FindAllStringSubmatch(servercmd.New(&process.Env{}).Long, -1)
 	if len(listed) != 10 {
 		t.Errorf("the help lists %d settings", len(listed))
 	}

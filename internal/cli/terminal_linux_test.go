@@ -84,6 +84,7 @@ func TestDemoShowsALiveViewAndRestoresTheScreen(t *testing.T) {
 
 func TestProgressAndRecordsOnATerminal(t *testing.T) {
 	t.Parallel()
+	const eraseLine, wrapOff = "\r\x1b[K", "\x1b[?7l"
 	s, _ := startShell(t, "--korvet.redis.uri="+redistest.Start(t).URI())
 	ours, theirs := openTerminal(t, 100, 40)
 	screen := &output{}

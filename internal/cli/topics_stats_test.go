@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/topicstats"
+	"github.com/korvet-io/korvet/internal/cli/connection"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -110,7 +111,8 @@ func TestTopicsStatsReportsFailedMeasurements(t *testing.T) {
 func TestSamplesCoverTheWholeLog(t *testing.T) {
 	t.Parallel()
 	_, client, _ := statsWorld(t, 1000)
-	consumer, err := openClient(t.Context(), strings.Join(client.OptValue(kgo.SeedBrokers).([]string), ","), "test")
+	broker := connection.Flags{Bootstrap: strings.Join(client.OptValue(kgo.SeedBrokers).([]string), ",")}
+	consumer, err := broker.Connect(t.Context(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,11 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/korvet-io/korvet/internal/admin/acladmin"
+	"github.com/korvet-io/korvet/internal/cli/connection"
+	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
@@ -86,20 +89,28 @@ func TestCommandConfigNamesTheBrokers(t *testing.T) {
 	t.Parallel()
 	s, _ := startShell(t, "--korvet.redis.uri="+redistest.Start(t).URI())
 	closed := "127.0.0.1:" + freePort(t)
-	resolve := func(text string) *connectionFlags {
-		f := &connectionFlags{bootstrap: closed, commandConfig: utf16File(t, text)}
-		f.invalid = f.resolve(&env{}, func(string) bool { return false })
+	resolve := func(file string) *connection.Flags {
+		f := new(connection.Flags)
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		f.Define(flags)
+		if err := flags.Set("command-config", file); err != nil {
+			t.Fatal(err)
+		}
+		f.Bootstrap = closed
+		f.Invalid = f.Resolve(&process.Env{}, func(string) bool { return false })
 		return f
 	}
-	f := resolve("\u00a0bootstrap.servers = " + s.address + "\u00a0\r\n")
-	if f.bootstrap != s.address || f.invalid != nil {
-		t.Errorf("connects to %s, %v", f.bootstrap, f.invalid)
+	padded := utf16File(t, "\u00a0bootstrap.servers = "+s.address+"\u00a0\r\n")
+	f := resolve(padded)
+	if f.Bootstrap != s.address || f.Invalid != nil {
+		t.Errorf("connects to %s, %v", f.Bootstrap, f.Invalid)
 	}
-	if f := resolve("bootstrap-server=" + s.address); !strings.Contains(fmt.Sprint(f.invalid), "bootstrap.servers") {
-		t.Errorf("a misspelt key: %v", f.invalid)
+	misspelt := utf16File(t, "bootstrap-server="+s.address)
+	if f := resolve(misspelt); !strings.Contains(fmt.Sprint(f.Invalid), "bootstrap.servers") {
+		t.Errorf("a misspelt key: %v", f.Invalid)
 	}
 
-	s.prints("topics list --command-config "+f.commandConfig, "")
+	s.prints("topics list --command-config "+padded, "")
 	other := utf16File(t, "bootstrap.servers="+closed+"\nsasl.username=a\n")
 	s.expect("", "topics list --command-config "+other, exitOK,
 		"from KORVET_BOOTSTRAP_SERVER, not to "+closed, "sasl.username .* is ignored")

@@ -2,6 +2,7 @@ package messages
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -124,4 +125,15 @@ func (d *Decoder) schema(ctx context.Context, id schema.ID) (*schema.Schema, err
 	}
 	d.schemas.Add(id, s)
 	return s, nil
+}
+
+// DecodedRecord is a line of consume --json. The original bytes stay, so that produce --format json can copy it.
+type DecodedRecord struct {
+	Record
+	KeySchema    string          `json:"key_schema_id,omitempty"`
+	KeyDecoded   json.RawMessage `json:"key_decoded,omitempty"`
+	ValueSchema  string          `json:"value_schema_id,omitempty"`
+	ValueDecoded json.RawMessage `json:"value_decoded,omitempty"`
+
+	DeliveryCount int32 `json:"delivery_count,omitempty"` // in a share group
 }

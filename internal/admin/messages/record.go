@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
@@ -160,4 +161,16 @@ func Send(ctx context.Context, client *kgo.Client, r *kgo.Record) error {
 	case <-ctx.Done():
 		return fmt.Errorf("the record was not acknowledged, and may or may not be stored: %w", ctx.Err())
 	}
+}
+
+// BatchBytes is the size that kgo compares with the limit for an uncompressed batch of one record.
+func BatchBytes(r *kgo.Record) int {
+	const batchHeader, batchLength, attributesAndDeltas = 61, 4, 3
+	withLength := func(n int) int { return kbin.VarlongLen(int64(n)) + n }
+
+	size := attributesAndDeltas + withLength(len(r.Key)) + withLength(len(r.Value)) + kbin.VarlongLen(int64(len(r.Headers)))
+	for _, h := range r.Headers {
+		size += withLength(len(h.Key)) + withLength(len(h.Value))
+	}
+	return batchLength + batchHeader + withLength(size)
 }

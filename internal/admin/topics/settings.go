@@ -31,6 +31,16 @@ func Settings(ctx context.Context, client *kadm.Client, topic string) ([]Setting
 	return settingsOf(resource), nil
 }
 
+// SettingValues is Settings as a map of values by name. After an error it is empty.
+func SettingValues(ctx context.Context, client *kadm.Client, topic string) (map[string]string, error) {
+	settings, err := Settings(ctx, client, topic)
+	values := map[string]string{}
+	for _, s := range settings {
+		values[s.Name] = s.Value
+	}
+	return values, err
+}
+
 func settingsOf(resource kadm.ResourceConfig) []Setting {
 	var all []Setting
 	for _, c := range resource.Configs {

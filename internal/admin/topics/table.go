@@ -1,10 +1,14 @@
 package topics
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 const (
@@ -48,4 +52,22 @@ func TableWarning(settings []Setting) string {
 // HasTable reports whether a topic with these settings has a table.
 func HasTable(settings []Setting) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool { return s.Name == tieringSetting && s.Value == "true" })
+}
+
+func NoTableAdvice(topic, kind string) string {
+	return fmt.Sprintf("topic %s has no table: give it one with 'korvet topics alter %[1]s --table %s'", topic, kind)
+}
+
+// ByTableName groups the topics by the name that their tables would prefer. It serves only warnings, so the
+// result is empty after an error.
+func ByTableName(ctx context.Context, admin *kadm.Client) map[string][]string {
+	list, _ := List(ctx, admin)
+	byTable := map[string][]string{}
+	for _, t := range list {
+		if !t.Internal {
+			name := metadata.TableName(t.Topic)
+			byTable[name] = append(byTable[name], t.Topic)
+		}
+	}
+	return byTable
 }

@@ -22,3 +22,11 @@ func Notify(c chan<- struct{}) {
 	default:
 	}
 }
+
+// WithOptionalTimeout is context.WithTimeout for a --timeout of which 0 means no limit.
+func WithOptionalTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if timeout <= 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, timeout)
+}

@@ -1,0 +1,34 @@
+package cmdline
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// singleValues warns of names that take one value and get different ones. It prints no value, which may be a secret.
+type singleValues struct {
+	warn   func(string)
+	last   map[string]string
+	warned []string
+}
+
+func NewSingleValues(warn func(string)) *singleValues {
+	return &singleValues{warn: warn, last: map[string]string{}}
+}
+
+func (s *singleValues) Add(name, value string) {
+	previous, isRepeated := s.last[name]
+	s.last[name] = value
+	if !isRepeated || previous == value || slices.Contains(s.warned, name) {
+		return
+	}
+
+	advice := ""
+	// The lists are not joined: if a script overrides an earlier address, the command could act on the wrong cluster.
+	if strings.HasSuffix(name, "bootstrap-server") {
+		advice = "; separate the brokers of one cluster with commas"
+	}
+	s.warned = append(s.warned, name)
+	s.warn(fmt.Sprintf("%s is given more than once, and only its last value applies%s", name, advice))
+}

@@ -1,0 +1,44 @@
+package cmdline
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/schemas"
+	"github.com/korvet-io/korvet/internal/cli/usage"
+	"github.com/korvet-io/korvet/internal/config/units"
+)
+
+func ExpandTabs(text string) string { return strings.ReplaceAll(text, `\t`, "\t") }
+
+// ParseDatetime reads --to-datetime and --from-time.
+func ParseDatetime(text string) (int64, error) {
+	ms, err := units.ParseTime(text, time.Now())
+	if err != nil {
+		return 0, fmt.Errorf("%q %w", text, err)
+	}
+	if n, err := units.ParseInt(text, 64); err == nil && units.TimestampWarning(n) != "" { // it would reread the log
+		return 0, fmt.Errorf("%q %s", text, units.TimestampWarning(n))
+	}
+	return ms, nil
+}
+
+// ParseSchemaVersion reads the value of a flag that selects a version.
+func ParseSchemaVersion(flag, text string) (int, error) {
+	if strings.EqualFold(units.Trim(text), "latest") {
+		return schemas.Latest, nil
+	}
+	version, err := units.ParseInt(text, 32)
+	if err != nil || version < 1 {
+		return 0, usage.Errorf("%s must be a number from 1, or latest, not %q", flag, text)
+	}
+	return int(version), nil
+}
+
+var Codecs = map[string]kgo.CompressionCodec{
+	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+}

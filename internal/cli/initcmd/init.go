@@ -1,0 +1,152 @@
+package initcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/cli/process"
+	"github.com/korvet-io/korvet/internal/cli/prompt"
+	"github.com/korvet-io/korvet/internal/cli/settings"
+	"github.com/korvet-io/korvet/internal/cli/usage"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/setup"
+)
+
+const initHelp = `Write korvet.yml and the files that it names, and print the next command. No file is overwritten. In a terminal, the
+command asks for what the flags leave open.
+
+  laptop    Loopback only, with korvet's own Redis, the PostgreSQL port, and a table for each new topic.
+  server    For other machines too: with TLS, logins, ACLs and the batch layout. It saves the administrator's login as a
+            profile. Topics must be created before they are used.
+  cluster   Three such servers that survive the loss of one. Each gets a folder: copy it there, and install it with --from.
+
+Run by root where the package is installed, it sets up the service in /etc/korvet. A setting that is given as a flag,
+such as --korvet.http.port=8081, goes into the file, and a secret into a file of its own.`
+
+func New(e *process.Env) *cobra.Command {
+	var f initFlags
+	cmd := &cobra.Command{
+		Use:   "init laptop|server|cluster",
+		Short: "Set up a fast and safe installation",
+		Long:  initHelp,
+		Example: `  korvet init laptop
+  sudo korvet init server --host kafka.example.com --keep-rows forever
+  korvet init cluster --machines a,b,c --store s3://bucket/korvet
+  sudo korvet init --from b`,
+		ValidArgs:   []string{string(setup.Laptop), string(setup.Server), string(setup.Cluster)},
+		Annotations: settings.Annotation,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.checkUsage(e, cmd.Flags(), args); err != nil {
+				return usage.Error(err)
+			}
+			if f.from != "" {
+				return f.installMachine(cmd.Context(), e)
+			}
+			return f.create(cmd.Context(), e)
+		},
+	}
+	f.define(cmd.Flags())
+	return cmd
+}
+
+// installation is one run of korvet init.
+type installation struct {
+	*initFlags
+	env    *process.Env
+	target setup.Target
+	plan   *setup.Plan
+
+	written  *setup.Written
+	settings *config.Config // of the first machine, as it will read them
+}
+
+// create sets up a new installation.
+func (f *initFlags) create(ctx context.Context, e *process.Env) error {
+	questions := prompt.New(ctx, e, !f.yes)
+	if err := f.askKind(questions); err != nil {
+		return err
+	}
+
+	// The user should learn of a taken folder before the other questions.
+	i := &installation{initFlags: f, env: e, target: f.chooseTarget(e, f.kind != setup.Cluster)}
+	if f.kind != setup.Cluster {
+		if err := i.target.CheckFree(setup.SettingsFile); err != nil {
+			return err
+		}
+	}
+	options, err := f.options(e, questions)
+	if err != nil {
+		return err
+	}
+	options.Service = i.target.Service != nil
+	options.Now = time.Now()
+
+	profile, err := i.newAdminProfile(options)
+	if err != nil {
+		return err
+	}
+	i.plan, err = setup.NewPlan(options)
+	if err != nil {
+		return err
+	}
+	if err := i.write(ctx, profile.save); err != nil {
+		return err
+	}
+
+	i.prepareMachine(ctx)
+	i.printSummary(options, profile)
+	return nil
+}
+
+// installMachine installs one of the folders of a cluster on its machine.
+func (f *initFlags) installMachine(ctx context.Context, e *process.Env) (err error) {
+	i := &installation{initFlags: f, env: e, target: f.chooseTarget(e, true)}
+	i.plan, err = setup.ReadMachine(f.from, i.target.Service != nil)
+	if err != nil {
+		return err
+	}
+	if err := i.write(ctx, func() error { return nil }); err != nil {
+		return err
+	}
+
+	i.prepareMachine(ctx)
+	i.printMachine()
+	return nil
+}
+
+// chooseTarget prefers the package's service, if this machine is to run the broker and the user may set it up.
+func (f *initFlags) chooseTarget(e *process.Env, runsHere bool) setup.Target {
+	service := e.Service()
+	switch {
+	case service == nil || !runsHere:
+	case filepath.Clean(f.dir) == service.Dir, f.dir == "" && os.Geteuid() == 0:
+		return setup.Target{Dir: service.Dir, Service: service}
+	case f.dir == "":
+		fmt.Fprintln(e.Err, "korvet: setting up a broker in this folder; for the package's service, run the command with sudo")
+	}
+	return setup.Target{Dir: filepath.Clean(f.dir)}
+}
+
+// write creates the files, checks them and calls finish. After a failure none is left, so the user can run the command
+// again.
+func (i *installation) write(ctx context.Context, finish func() error) (err error) {
+	i.written, err = i.target.Write(i.plan.Files)
+	if err != nil {
+		return err
+	}
+
+	err = i.check(ctx)
+	if err == nil {
+		err = finish()
+	}
+	if err != nil {
+		return errors.Join(fmt.Errorf("nothing was written: %w", err), i.written.Undo())
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package servercmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/cli/process"
+	"github.com/korvet-io/korvet/internal/cli/serve"
+	"github.com/korvet-io/korvet/internal/cli/settings"
+	"github.com/korvet-io/korvet/internal/cli/tempdir"
+	"github.com/korvet-io/korvet/internal/cli/usage"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/datadir"
+)
+
+const serverHelp = `Run a broker on the Redis in korvet.redis.uri. Without that setting, it uses the Redis on localhost:6379, or starts
+its own if none is running.
+
+With --ephemeral it is a broker for tests, on loopback. Its own Redis and its tables end with it, and it prints its
+addresses as one line of JSON when it is ready. With --korvet.broker.port=0 it takes free ports.
+
+The settings that are needed most:
+  --korvet.broker.port=9092           the port for Kafka clients
+  --korvet.broker.advertised-host=H   the name by which clients on other machines reach this broker
+  --korvet.http.port=8080             the port of the console, the schema registry and the catalog
+  --korvet.redis.uri=URI              a Redis to use instead of the broker's own
+  --korvet.redis.data-dir=DIR         the directory of the broker's own Redis
+  --korvet.storage.remote.path=URI    the bucket or directory for tables
+  --korvet.broker.id=0                unique among the brokers of a cluster
+  --korvet.peers=A,B,C                the machines of a replicated cluster
+  --korvet.peer-secret-file=FILE      the secret that those machines share
+  --korvet.memory-budget=1GB          the broker's memory, without Redis's`
+
+func New(e *process.Env) *cobra.Command {
+	cmd := newProcess(e, "server", "Run a broker", serverHelp)
+	flags := cmd.Flags()
+	ephemeral := flags.Bool("ephemeral", false, "run a broker for tests, whose data ends with it")
+	removeLeftovers := flags.Bool(tempdir.CleanupFlag, false, "clean up after ephemeral brokers that were killed")
+	_ = flags.MarkHidden(tempdir.CleanupFlag) // it exists
+	runLasting := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case *removeLeftovers:
+			return datadir.RemoveLeftovers()
+		case *ephemeral:
+			return serveEphemeral(cmd.Context(), e, flags.Lookup("config").Value.String())
+		}
+		return runLasting(cmd, args)
+	}
+	return cmd
+}
+
+// newProcess returns a command that runs until it is stopped. The fixed settings override the file and the environment,
+// which several processes may share. A flag that contradicts them is an error.
+func newProcess(e *process.Env, use, short, long string, fixed ...string) *cobra.Command {
+	var file string
+	cmd := &cobra.Command{
+		Use: use, Short: short, Long: long + settings.Help,
+		Args:        usage.NoArgs,
+		Annotations: settings.Annotation,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkFixed(use, e.Settings, fixed); err != nil {
+				return usage.Error(err)
+			}
+			o, err := serve.Options(e, settings.Sources(e, file, slices.Concat(e.Settings, fixed)))
+			if err != nil {
+				return err
+			}
+			return serve.Run(cmd.Context(), o)
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", "YAML settings `file` (default "+config.DefaultFile+", if it exists)")
+	return cmd
+}
+
+// checkFixed returns an error if a flag gives a fixed setting another value.
+func checkFixed(use string, flags, fixed []string) error {
+	for _, set := range fixed {
+		name, value, _ := strings.Cut(set, "=")
+		for _, flag := range flags {
+			if n, v, _ := strings.Cut(flag, "="); n == name && !strings.EqualFold(v, value) {
+				return fmt.Errorf("%s contradicts korvet %s, which is korvet server with %s: remove the flag",
+					flag, use, set)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package topicscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/cli/connection"
+	"github.com/korvet-io/korvet/internal/cli/output"
+	"github.com/korvet-io/korvet/internal/cli/process"
+	"github.com/korvet-io/korvet/internal/cli/progress"
+	"github.com/korvet-io/korvet/internal/cli/usage"
+	"github.com/korvet-io/korvet/internal/config/units"
+)
+
+// trimFlags are the flags of korvet topics trim.
+type trimFlags struct {
+	broker       connection.Flags
+	keep         int64
+	before       string
+	partitions   []int32
+	dryRun, json bool
+	timeout      time.Duration
+}
+
+func newTrim(e *process.Env) *cobra.Command {
+	var f trimFlags
+	cmd := &cobra.Command{
+		Use:   "trim TOPIC --keep N|--before TIME",
+		Short: "Remove a topic's oldest records, by count or by time",
+		Long: `Remove a topic's oldest records by raising the log start offset of each partition. --keep counts records back from
+the end, which it reads for that. --before keeps everything from the first record whose timestamp is at or after TIME.
+TIME is one of
+  2026-01-31T08:00:00+01:00   a time as in RFC 3339
+  2026-01-31                  the start of a day in UTC
+  7d, 36h, 1d12h, PT1H        an age
+  1769842800000               milliseconds since 1970`,
+		Example: `  korvet topics trim orders --keep 1000000
+  korvet topics trim orders --before 7d --partition 0,1 --dry-run`,
+		Args: usage.OneTopic,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			job, err := f.job(args[0], cmd.Flags().Changed, time.Now())
+			if err != nil {
+				return usage.Error(err)
+			}
+			if !f.dryRun {
+				f.broker.Announce(e)
+			}
+			defer progress.Start(e, "trimming "+args[0]).Stop()
+			return f.broker.WithClient(cmd.Context(), "korvet-topics", f.timeout,
+				func(ctx context.Context, client *kgo.Client) error {
+					return f.run(ctx, client, job, e)
+				})
+		},
+	}
+	flags := cmd.Flags()
+	f.broker.Define(flags)
+	flags.Int64Var(&f.keep, "keep", 0, "number of `records` to keep in each partition")
+	flags.StringVar(&f.before, "before", "", "remove records older than this `time`")
+	flags.Int32SliceVar(&f.partitions, "partition", nil, "comma-separated partition `numbers` (default all)")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be removed")
+	flags.BoolVar(&f.json, "json", false, "print JSON")
+	flags.DurationVar(&f.timeout, "timeout", time.Minute, "time limit of the command")
+	return cmd
+}
+
+// job validates the flags. changed reports whether a flag was given.
+func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) (topics.TrimOptions, error) {
+	job := topics.TrimOptions{Selection: kafkaadmin.Selection{Topic: topic, Partitions: f.partitions},
+		ByTime: changed("before"), Keep: f.keep, DryRun: f.dryRun}
+	switch {
+	case changed("keep") == job.ByTime:
+		return job, errors.New("trim needs one of --keep and --before")
+	case f.keep < 0:
+		return job, fmt.Errorf("--keep must not be negative: %d", f.keep)
+	}
+	for _, p := range f.partitions {
+		if p < 0 {
+			return job, fmt.Errorf("--partition must not be negative: %d", p)
+		}
+	}
+	if !job.ByTime {
+		return job, nil
+	}
+	var err error
+	job.Before, err = units.ParseTime(f.before, now)
+	if err != nil {
+		return job, fmt.Errorf("--before: %q %w", f.before, err)
+	}
+	return job, nil
+}
+
+func (f *trimFlags) run(ctx context.Context, client *kgo.Client, job topics.TrimOptions, e *process.Env) error {
+	if n, err := units.ParseInt(f.before, 64); err == nil && units.TimestampWarning(n) != "" {
+		e.Warn(fmt.Sprintf("--before %d %s", n, units.TimestampWarning(n)))
+	}
+	result, err := topics.Trim(ctx, client, job)
+	if result == nil {
+		return err
+	}
+	if result.Warning != "" {
+		e.Warn(result.Warning)
+	}
+	if result.TableHistory != nil {
+		e.Warn(result.TableHistory.Warning(result.Topic))
+	}
+	return errors.Join(printTrim(e.Out, result, f.json), err)
+}
+
+func printTrim(out io.Writer, o *topics.TrimResult, asJSON bool) error {
+	if asJSON {
+		return output.JSON(out, o)
+	}
+	head := "removed"
+	if o.DryRun {
+		head = "would remove"
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintf(w, "partition\tfrom\tto\tlog end\t%s\t\n", head)
+	for _, p := range o.Partitions {
+		fmt.Fprintf(w, "%d\t%d\t%d\t%d\t%d\t%s\n", p.Partition, p.From, p.To, p.LogEnd, p.Removed, p.Error)
+	}
+	return w.Flush()
+}

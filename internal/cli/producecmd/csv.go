@@ -74,11 +74,3 @@ func (f *csvFlags) validate(format string, changed func(string) bool) error {
 	}
 	return nil
 }
-
-// validateFor checks the flags whose meaning depends on the topic.
-func (f *csvFlags) validateFor(isAuto bool) error {
-	if f.dateOrder != "" && len(f.DateColumns) == 0 && !isAuto {
-		return errors.New("--date-order needs --date-column, unless the topic has --table auto")
-	}
-	return nil
-}

@@ -4,29 +4,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
-	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/cli/cmdline"
-	"github.com/korvet-io/korvet/internal/cli/connection"
+	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/cli/loader"
+	"github.com/korvet-io/korvet/internal/cli/output"
 	"github.com/korvet-io/korvet/internal/cli/process"
-	"github.com/korvet-io/korvet/internal/cli/resume"
+	"github.com/korvet-io/korvet/internal/cli/tablecheck"
 	"github.com/korvet-io/korvet/internal/cli/usage"
 )
 
+// loader.Options are the flags of korvet produce. Most of them go straight into the options.
 type produceFlags struct {
-	broker              connection.Flags
-	input               recordInput
-	encode              encodeFlags
-	files               []string
-	compression, resume string
-	json, dryRun, force bool
-	timeout             time.Duration
+	options loader.Options
+	headers []string
+	csv     csvFlags
+	json    bool
 }
 
 func New(e *process.Env) *cobra.Command {
@@ -59,101 +57,58 @@ CSV dates that have only one reading are sent as ISO 8601, and NULL without quot
 			return usage.OneTopic(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.input.warn = e.Warn
-			if err := f.validate(cmd.Flags().Changed); err != nil {
+			if err := f.validate(cmd.Flags().Changed, e.Warn); err != nil {
 				return usage.Error(err)
 			}
 			return f.run(cmd.Context(), e, args[0])
 		},
 	}
 	flags := cmd.Flags()
-	f.broker.Define(flags)
-	f.input.define(flags)
-	f.encode.define(flags)
-	flags.StringArrayVarP(&f.files, "file", "f", []string{"-"}, "`file` to read; - is standard input; repeatable")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "check the input and show its columns, but send nothing")
-	flags.BoolVar(&f.force, "force", false, "send a file although its values do not fit the types of the table")
-	flags.StringVar(&f.resume, "resume", "",
+	f.options.Broker.Define(flags)
+	f.defineInput(flags)
+	f.defineSchemas(flags)
+	flags.StringArrayVarP(&f.options.Files, "file", "f", []string{"-"}, "`file` to read; - is standard input; repeatable")
+	flags.BoolVar(&f.options.DryRun, "dry-run", false, "check the input and show its columns, but send nothing")
+	flags.BoolVar(&f.options.Force, "force", false, "send a file although its values do not fit the types of the table")
+	flags.StringVar(&f.options.Resume, "resume", "",
 		"leave out the records that a failed run has stored; it prints the `point`, which is their number or a file")
-	flags.StringVarP(&f.compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
+	flags.StringVarP(&f.options.Compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
 	flags.BoolVar(&f.json, "json", false, "print the summary as JSON")
-	flags.DurationVar(&f.timeout, "timeout", time.Minute,
+	flags.DurationVar(&f.options.Timeout, "timeout", time.Minute,
 		"fail after waiting this long for an acknowledgement; 0 means no limit")
 	return cmd
 }
 
-func (f *produceFlags) validate(changed func(string) bool) error {
-	f.compression = strings.ToLower(f.compression)
-	if _, ok := cmdline.Codecs[f.compression]; !ok {
-		return fmt.Errorf("--compression must be none, gzip, snappy, lz4 or zstd, not %q", f.compression)
+func (f *produceFlags) validate(changed func(string) bool, warn func(string)) error {
+	f.options.Compression = strings.ToLower(f.options.Compression)
+	if _, ok := cmdline.Codecs[f.options.Compression]; !ok {
+		return fmt.Errorf("--compression must be none, gzip, snappy, lz4 or zstd, not %q", f.options.Compression)
 	}
-	return f.input.validate(changed)
+	return f.validateInput(changed, warn)
 }
 
-func (f *produceFlags) run(ctx context.Context, e *process.Env, topic string) (err error) {
-	start, err := resume.Load(f.resume, topic)
-	if err != nil {
-		return usage.Errorf("--resume: %w", err)
-	}
-	inputs, err := openSources(e, f.files)
-	if err != nil {
-		return err
-	}
-	defer inputs.close()
-
-	p, err := f.openProducer(ctx, topic)
-	if err != nil {
-		return err
-	}
-	defer p.client.Close()
-
-	mayBecomeAuto := f.dryRun && !p.destination.hasColumns() // A dry run then shows the columns of an auto table.
-	if err := f.input.csv.validateFor(p.destination.isAuto() || mayBecomeAuto); err != nil {
-		return usage.Error(err)
+func (f *produceFlags) run(ctx context.Context, e *process.Env, topic string) error {
+	if !f.json {
+		f.options.OnColumns = func(columns []tablecheck.Column) { printColumns(f.reportOut(e), columns) }
 	}
 
-	f.useNamedSubjects(p.destination.subjects())
-	if err := f.useTopicSchemas(ctx, e, p); err != nil {
-		return err
+	result, err := f.options.Load(ctx, e, topic)
+	switch {
+	case result == nil:
+	case f.json:
+		return errors.Join(err, output.JSON(e.Out, result))
+	case result.Checked != nil:
+		fmt.Fprintf(e.Out, "would produce %s to %s\n", output.Count(int(*result.Checked), "record"), escape.Line(topic))
+	case result.Summary != "":
+		fmt.Fprintln(e.Err, escape.Line(result.Summary))
 	}
-	f.input.encoders, err = f.encode.encoders(ctx, e, &f.broker)
-	if err != nil {
-		return err
-	}
-	f.input.topicLimit = sync.OnceValue(func() int { return p.findLimit(ctx, !f.dryRun) })
-	f.input.checksColumns = p.destination.hasColumns() && f.input.encoders.Value == nil && !f.input.readsRows() && f.encode.ofTopic.Value.Name == ""
-
-	l := fileLoad{produceFlags: f, env: e, producer: p, sources: inputs, start: start, result: produceResult{Topic: topic}}
-	return l.run(ctx)
+	return err
 }
 
-// openProducer reads the topic's settings, and then connects with the options that depend on them.
-func (f *produceFlags) openProducer(ctx context.Context, topic string) (*producer, error) {
-	client, err := f.awaitBroker(ctx)
-	if err != nil {
-		return nil, err
+// reportOut is where the check's report goes. It is the result of a dry run, and otherwise only a notice.
+func (f *produceFlags) reportOut(e *process.Env) io.Writer {
+	if f.options.DryRun {
+		return e.Out
 	}
-	d := readDestination(ctx, client, topic)
-	p := &producer{topic: topic, timeout: f.timeout, destination: d, limit: d.limit(), ends: readEnds(ctx, client, topic)}
-	client.Close()
-	p.client, err = f.broker.Connect(ctx, "korvet-produce", p.options(cmdline.Codecs[f.compression])...)
-	if err != nil {
-		return nil, err
-	}
-
-	p.keys, err = f.openKeyPlacer(ctx, p)
-	if err != nil {
-		p.client.Close()
-	}
-	return p, err
-}
-
-// awaitBroker retries a refused connection for two seconds, so that the command can directly follow `korvet server &`.
-func (f *produceFlags) awaitBroker(ctx context.Context) (*kgo.Client, error) {
-	for deadline := time.Now().Add(2 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-		client, err := f.broker.Connect(ctx, "korvet-produce")
-		if !errors.Is(err, syscall.ECONNREFUSED) || time.Now().After(deadline) {
-			return client, err
-		}
-	}
+	return e.Err
 }

@@ -1,4 +1,4 @@
-package producecmd
+package loader
 
 import (
 	"context"
@@ -140,6 +140,6 @@ func interruptibly(ctx context.Context, read func() error) error {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return errLoadInterrupted
+		return errInterrupted
 	}
 }

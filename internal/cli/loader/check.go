@@ -1,4 +1,4 @@
-package producecmd
+package loader
 
 import (
 	"cmp"
@@ -13,8 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/messages"
-	"github.com/korvet-io/korvet/internal/cli/escape"
-	"github.com/korvet-io/korvet/internal/cli/output"
 	"github.com/korvet-io/korvet/internal/cli/tablecheck"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/input/rows"
@@ -38,9 +36,9 @@ func (l *fileLoad) check(ctx context.Context) error {
 	}
 
 	// A missing topic is created only for input that is readable. The settings that it gets may still refuse that.
-	if len(p.destination) == 0 && tally.records > 0 && !l.dryRun {
+	if len(p.destination) == 0 && tally.records > 0 && !l.DryRun {
 		created := p.createTopic(ctx)
-		if l.compression != "none" {
+		if l.Compression != "none" {
 			delete(created, "max.message.bytes") // The broker applies it after compression.
 		}
 		isTooLarge := created.limit() > 0 && tally.largest > created.limit()
@@ -76,10 +74,10 @@ func (l *fileLoad) checkAgainst(ctx context.Context, d destination) (checkTally,
 	}
 
 	for _, s := range l.sources {
-		if s.isStream() && !l.dryRun {
+		if s.isStream() && !l.DryRun {
 			continue
 		}
-		err := interruptibly(ctx, func() error { return l.readWatched(ctx, s, !l.force, func() string { return "checking" }, each) })
+		err := interruptibly(ctx, func() error { return l.readWatched(ctx, s, !l.Force, func() string { return "checking" }, each) })
 		if err != nil {
 			return checkTally{}, err
 		}
@@ -97,25 +95,25 @@ func (p *producer) hasRecords() bool {
 }
 
 func (l *fileLoad) checksAll() bool {
-	return l.dryRun || !slices.ContainsFunc(l.sources, (*source).isStream)
+	return l.DryRun || !slices.ContainsFunc(l.sources, (*source).isStream)
 }
 
 // readsTable reports whether the table's existing types are read. That is too slow for a line from echo.
 func (l *fileLoad) readsTable() bool {
-	return l.dryRun || l.input.readsRows() || slices.ContainsFunc(l.sources, (*source).isFile)
+	return l.DryRun || l.Input.readsRows() || slices.ContainsFunc(l.sources, (*source).isFile)
 }
 
 // openTable sets l.table. Without a typed table, a dry run shows the columns that one would get.
 func (l *fileLoad) openTable(ctx context.Context, d destination) {
-	topic := tablecheck.Topic{Name: l.producer.topic, Settings: d, Encoders: l.input.encoders}
+	topic := tablecheck.Topic{Name: l.producer.topic, Settings: d, Encoders: l.Input.encoders}
 	for _, end := range l.producer.ends {
 		topic.Records += end
 	}
 
-	if len(d) == 0 && l.dryRun {
+	if len(d) == 0 && l.DryRun {
 		l.env.Warn("the topic does not exist or you may not read its settings, so its limits and types are not checked")
 	}
-	if !d.hasColumns() && l.dryRun && l.input.readsRows() {
+	if !d.hasColumns() && l.DryRun && l.Input.readsRows() {
 		l.env.Warn("no typed table was found, so the columns are those of a new topic with --table auto")
 		topic.Settings = destination{
 			"remote.storage.enable": "true", topicconfig.ValueFormatName: topicconfig.AutoFormat,
@@ -125,8 +123,8 @@ func (l *fileLoad) openTable(ctx context.Context, d destination) {
 		return
 	}
 
-	l.input.csv.Auto = destination(topic.Settings).isAuto() && topic.Encoders.Value == nil
-	l.table = tablecheck.New(topic, l.input.warnOnce)
+	l.Input.CSV.Auto = destination(topic.Settings).isAuto() && topic.Encoders.Value == nil
+	l.table = tablecheck.New(topic, l.Input.warnOnce)
 	if !d.hasColumns() || !l.readsTable() {
 		return
 	}
@@ -149,7 +147,7 @@ func (l *fileLoad) readWatched(
 
 	watcher := &inputWatcher{
 		record: func(line int, r *kgo.Record, text []byte) error {
-			l.input.warnOfEmptyColumns(line, r)
+			l.Input.warnOfEmptyColumns(line, r)
 			conflicts, err := l.table.Add(ctx, line, r, text)
 			return cmp.Or(l.judge(conflicts, refuses), err)
 		},
@@ -167,18 +165,18 @@ func (l *fileLoad) judge(conflicts []tablecheck.Conflict, refuses bool) error {
 	refused := map[string]bool{} // by field
 	for _, c := range conflicts {
 		// If one cell has made a CSV column text, all its other cells would be null too.
-		_, isTextColumn := l.input.textCauses[c.Field]
+		_, isTextColumn := l.Input.textCauses[c.Field]
 		isRare := c.Effect == tablecheck.IsOdd && !isTextColumn
 
 		switch {
 		case c.Effect == tablecheck.RetypesNew:
-			l.input.warnOnce("text "+c.Field, l.describeConflict(c))
+			l.Input.warnOnce("text "+c.Field, l.describeConflict(c))
 		case refused[c.Field]:
 		case refuses && !isRare:
 			refused[c.Field] = true
 			refusals = append(refusals, errors.New(l.describeConflict(c)))
 		default:
-			l.input.warnOnce("conflict "+c.Field, l.describeConflict(c))
+			l.Input.warnOnce("conflict "+c.Field, l.describeConflict(c))
 		}
 	}
 
@@ -190,7 +188,7 @@ func (l *fileLoad) judge(conflicts []tablecheck.Conflict, refuses bool) error {
 
 // describeConflict blames the cell that has made a CSV column text, rather than the numbers which became text with it.
 func (l *fileLoad) describeConflict(c tablecheck.Conflict) string {
-	cause, isInferred := l.input.textCauses[c.Field]
+	cause, isInferred := l.Input.textCauses[c.Field]
 	isTime := c.Type == "date" || strings.HasPrefix(c.Type, "timestamp") // The table reads those from text.
 	if !isInferred || isTime || c.Effect == tablecheck.IsLost {
 		return fmt.Sprintf("line %d: %s", c.Line, c)
@@ -214,18 +212,13 @@ func (l *fileLoad) reportCheck(tally checkTally) {
 		l.result.Columns = l.table.Columns()
 	}
 
-	out := l.env.Err
-	if l.dryRun {
-		out = l.env.Out
+	if l.DryRun {
 		l.result.Checked = &tally.unsent
 	}
-	if !l.json {
-		printLoadColumns(out, l.result.Columns)
+	if l.OnColumns != nil {
+		l.OnColumns(l.result.Columns)
 	}
 	if l.table != nil && l.checksAll() {
 		l.table.WarnOfGaps()
-	}
-	if l.dryRun && !l.json {
-		fmt.Fprintf(out, "would produce %s to %s\n", output.Count(int(tally.unsent), "record"), escape.Line(l.producer.topic))
 	}
 }

@@ -1,4 +1,4 @@
-package producecmd
+package loader
 
 import (
 	"cmp"

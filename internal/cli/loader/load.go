@@ -1,47 +1,32 @@
-package producecmd
+package loader
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"regexp"
 	"slices"
-	"text/tabwriter"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/cli/output"
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/cli/progress"
 	"github.com/korvet-io/korvet/internal/cli/resume"
 	"github.com/korvet-io/korvet/internal/cli/tablecheck"
-	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
-var errLoadInterrupted = errors.New("interrupted")
+var errInterrupted = errors.New("interrupted")
 
 // fileLoad is one run of korvet produce: it checks the files among its inputs, and then sends all inputs.
 type fileLoad struct {
-	*produceFlags
+	*Options
 	env      *process.Env
 	producer *producer
 	sources  sources
 	status   *progress.Line
 	start    resume.Point
 	table    *tablecheck.Table // nil if the topic has no typed columns
-	result   produceResult
-}
-
-// produceResult is what --json prints.
-type produceResult struct {
-	Bytes   int64               `json:"bytes"`
-	Records int64               `json:"records"`
-	Topic   string              `json:"topic"`
-	Checked *int64              `json:"checked,omitempty"` // records that a dry run would send
-	Columns []tablecheck.Column `json:"columns,omitempty"`
-	Resume  string              `json:"resume,omitempty"`
+	result   Result
 }
 
 func (l *fileLoad) run(ctx context.Context) error {
@@ -59,12 +44,8 @@ func (l *fileLoad) run(ctx context.Context) error {
 	}
 	if err != nil {
 		err = fmt.Errorf("%w (nothing was sent)", err)
-	} else if !l.dryRun {
+	} else if !l.DryRun {
 		err = l.send(ctx)
-	}
-
-	if l.json {
-		return errors.Join(err, output.JSON(l.env.Out, l.result))
 	}
 	return err
 }
@@ -80,13 +61,13 @@ func (l *fileLoad) read(s *source, watcher *inputWatcher, doing func() string, e
 	}
 
 	l.status.Follow(func() string { return doing() + s.shareRead() })
-	l.input.prefix = s.prefix
-	l.input.watcher = watcher
-	defer func() { l.input.prefix = "" }()
+	l.Input.prefix = s.prefix
+	l.Input.watcher = watcher
+	defer func() { l.Input.prefix = "" }()
 
 	in, err := s.rewind()
 	if err == nil {
-		err = l.input.read(in, each)
+		err = l.Input.read(in, each)
 	}
 	if err == nil && watcher != nil {
 		err = watcher.end()
@@ -100,14 +81,14 @@ func (l *fileLoad) read(s *source, watcher *inputWatcher, doing func() string, e
 // useSurvey has all rows of a CSV file decide the types for an auto table, instead of the first ones. It reads the file for
 // that on the first call.
 func (l *fileLoad) useSurvey(s *source) error {
-	csv := &l.input.csv
-	if s.survey == nil && s.isFile() && csv.Auto && l.input.format == "csv" {
+	csv := &l.Input.CSV
+	if s.survey == nil && s.isFile() && csv.Auto && l.Input.Format == "csv" {
 		l.status.Follow(func() string { return "finding the types" + s.shareRead() })
 		in, err := s.rewind()
 		if err != nil {
 			return err
 		}
-		s.survey = csv.TakeSurvey(in, l.input.checkSize)
+		s.survey = csv.TakeSurvey(in, l.Input.checkSize)
 	}
 
 	csv.Survey = s.survey
@@ -127,9 +108,7 @@ func (l *fileLoad) send(ctx context.Context) error {
 
 	l.result.Records = p.acked.Load()
 	l.result.Bytes = p.bytes.Load()
-	if !l.json {
-		fmt.Fprintln(l.env.Err, escape.Line(p.summary()))
-	}
+	l.result.Summary = p.summary()
 	return err
 }
 
@@ -164,25 +143,4 @@ func (l *fileLoad) readUnsent(ctx context.Context, send sendFunc) error {
 		l.table.WarnOfGaps()
 	}
 	return l.checkLength(number)
-}
-
-// unquotedName matches the names whose characters need no quotes in SQL.
-var unquotedName = regexp.MustCompile(`^[\pL_][\pL\pN\pM_]*$`)
-
-func printLoadColumns(out io.Writer, columns []tablecheck.Column) {
-	if len(columns) == 0 {
-		return
-	}
-
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "FIELD\tSQL NAME\tTYPE")
-	for _, c := range columns {
-		if c.Name == "" {
-			c.Name, c.Type = "-", "no column"
-		} else if !unquotedName.MatchString(c.Name) {
-			c.Name = sqltext.Identifier(c.Name)
-		}
-		fmt.Fprintf(w, "%.60s\t%s\t%s\n", escape.Line(c.Field), escape.Line(c.Name), escape.Line(c.Type))
-	}
-	_ = w.Flush() // Run reports a failure of standard output.
 }

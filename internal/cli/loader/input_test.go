@@ -1,4 +1,4 @@
-package producecmd
+package loader
 
 import (
 	"fmt"
@@ -14,9 +14,9 @@ import (
 )
 
 func TestRecordInput(t *testing.T) {
-	keyed, asJSON := recordInput{separator: ":"}, recordInput{format: "json"}
+	keyed, asJSON := Input{Separator: ":"}, Input{Format: "json"}
 	for _, c := range []struct {
-		flags                recordInput
+		flags                Input
 		input, want, problem string
 	}{
 		{keyed, "a:1\n\n  \nb:2:3", "a=1;b=2:3;", ""},
@@ -26,12 +26,12 @@ func TestRecordInput(t *testing.T) {
 		{keyed, "\xff\xfea\x00:\x00\xe9\x00\r\x00\n\x00", "a=é;", ""},
 		{keyed, "a\x00:\x001\x00\n\x00", "", "UTF-16"},
 		{keyed, "\x1f\x8b\x08:", "", "compressed"},
-		{recordInput{}, "\x7fELF\x02\x01\x01\x00\n", "", "--format raw"},
-		{recordInput{}, "\x89PNG\r\n\x1a\n", "", "--format raw"},
+		{Input{}, "\x7fELF\x02\x01\x01\x00\n", "", "--format raw"},
+		{Input{}, "\x89PNG\r\n\x1a\n", "", "--format raw"},
 		{keyed, "a:1\n\nb\nc:3", "a=1;", `line 3: "b" has no ":"`},
 		{keyed, "a:1\nb:" + strings.Repeat("x", ordinaryRecordBytes), "a=1;", "line 2: the record is longer"},
-		{recordInput{hasKey: true, key: "k", tombstones: true}, "\n", "k=;", ""},
-		{recordInput{format: "raw"}, "\xff\xfe\r\n\n", "=\xff\xfe\r\n\n;", ""},
+		{Input{HasKey: true, Key: "k", Tombstones: true}, "\n", "k=;", ""},
+		{Input{Format: "raw"}, "\xff\xfe\r\n\n", "=\xff\xfe\r\n\n;", ""},
 		{asJSON, `{"key":"a","value":"/w==","value_encoding":"base64"}` + "\n \n", "a=\xff;", ""},
 		{asJSON, "{\r\n \"key\": \"a\",\r\n \"headers\": [{\r\n }]\r\n}\r\n{\n\"value\": \"b\"\n}", "a=;=b;", ""},
 		{asJSON, "{}\n{\n\"value\": \"b\"\n", "=;", "line 2"},
@@ -58,7 +58,7 @@ func FuzzRecordInput(f *testing.F) {
 	f.Add("\xef\xbb\xbf"+`{"value":"a"}`, true)
 	f.Fuzz(func(t *testing.T, input string, asJSON bool) {
 		read := func(in io.Reader) (got string) {
-			flags := recordInput{format: map[bool]string{false: "lines", true: "json"}[asJSON]}
+			flags := Input{Format: map[bool]string{false: "lines", true: "json"}[asJSON]}
 			err := flags.read(in, func(line int, r *kgo.Record) error {
 				got += fmt.Sprintln(line, r.Key, r.Value)
 				return nil
@@ -78,16 +78,16 @@ func TestJSONForASchemaMaySpanLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		flags                recordInput
+		flags                Input
 		input, want, problem string
 	}{
-		{recordInput{}, "{\r\n  \"a\": \"}\\\"\",\r\n\r\n  \"b\": [\r\n{}\r\n]\r\n}\r\n \r\n{}", `1={"a":"}\"","b":[{}]};9={};`, ""},
-		{recordInput{}, "{ \"a\": 1\n, \"b\":\n{ } }\n", `1={"a":1,"b":{}};`, ""},
-		{recordInput{separator: "="}, "[k={\n\"a\":\"=\"\n}\n", `1[k={"a":"="};`, ""},
-		{recordInput{format: "raw"}, "\xff\xfe{\x00\n\x00}\x00", "1={};", ""},
-		{recordInput{}, "{}\n{\"a\":1\n{}\n{}", "1={};", "line 2: the value does not match"},
-		{recordInput{}, "{\"a\":\"b}\n{}", "", "line 1: "},
-		{recordInput{}, "[\n  {}\n]", "", "--format documents"},
+		{Input{}, "{\r\n  \"a\": \"}\\\"\",\r\n\r\n  \"b\": [\r\n{}\r\n]\r\n}\r\n \r\n{}", `1={"a":"}\"","b":[{}]};9={};`, ""},
+		{Input{}, "{ \"a\": 1\n, \"b\":\n{ } }\n", `1={"a":1,"b":{}};`, ""},
+		{Input{Separator: "="}, "[k={\n\"a\":\"=\"\n}\n", `1[k={"a":"="};`, ""},
+		{Input{Format: "raw"}, "\xff\xfe{\x00\n\x00}\x00", "1={};", ""},
+		{Input{}, "{}\n{\"a\":1\n{}\n{}", "1={};", "line 2: the value does not match"},
+		{Input{}, "{\"a\":\"b}\n{}", "", "line 1: "},
+		{Input{}, "[\n  {}\n]", "", "--format documents"},
 	} {
 		got := ""
 		c.flags.encoders.Value = &messages.Encoder{Schema: s}
@@ -108,7 +108,7 @@ func TestEachKindOfWarningIsGivenOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	var warnings []string
-	flags := recordInput{warn: func(text string) { warnings = append(warnings, text) }}
+	flags := Input{warn: func(text string) { warnings = append(warnings, text) }}
 	flags.encoders.Value = &messages.Encoder{Schema: s}
 	const input = "[]\n[0,\"2025-11-09\"]\n[\"2025-11-10\",\"2025-11-09T00:00:00.0001Z\"]"
 	err = flags.read(strings.NewReader(input), func(int, *kgo.Record) error { return nil })
@@ -126,7 +126,7 @@ func TestEveryFormatReadsRecordsUpToTheTopicsLimit(t *testing.T) {
 		"documents": {object, object}, "csv": {"value\n" + text, object},
 	} {
 		for limit, want := range map[int]string{1 << 20: "", 30 << 20: c.want} {
-			input := recordInput{format: format, topicLimit: func() int { return limit }}
+			input := Input{Format: format, topicLimit: func() int { return limit }}
 			var got string
 			err := input.read(strings.NewReader(c.input), func(_ int, r *kgo.Record) error {
 				got += string(r.Value)

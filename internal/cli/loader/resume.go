@@ -1,4 +1,4 @@
-package producecmd
+package loader
 
 import (
 	"context"
@@ -62,7 +62,7 @@ func (l *fileLoad) settleStart(ctx context.Context) error {
 	l.status.Set("searching the topic for " + unknown)
 	err := l.start.Settle(ctx, l.producer.client)
 	switch {
-	case err != nil && !l.force:
+	case err != nil && !l.Force:
 		return fmt.Errorf("search for %s that may be stored: %w; --force sends them again, and may duplicate them",
 			unknown, err)
 	case err != nil:

@@ -1,4 +1,4 @@
-package producecmd
+package loader
 
 import (
 	"context"
@@ -30,29 +30,29 @@ type keyPlacer struct {
 }
 
 // openKeyPlacer returns a placer that works until ctx ends.
-func (f *produceFlags) openKeyPlacer(ctx context.Context, p *producer) (k keyPlacer, _ error) {
+func (o *Options) openKeyPlacer(ctx context.Context, p *producer) (k keyPlacer, _ error) {
 	policy, isKnown := p.destination["cleanup.policy"]
-	if f.input.hasPartition || (isKnown && !strings.Contains(policy, "compact")) {
+	if o.Input.HasPartition || (isKnown && !strings.Contains(policy, "compact")) {
 		return k, nil
 	}
 
 	topic, err := kafkaadmin.DescribeTopic(ctx, p.client, p.topic)
 	if err != nil {
 		if isKnown && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			f.input.warnOnce("unread keys", "cannot find the partitions of the topic's keys: "+err.Error())
+			o.Input.warnOnce("unread keys", "cannot find the partitions of the topic's keys: "+err.Error())
 		}
 		return k, nil // Sending creates the topic, or reports the failure.
 	}
 
-	k.timeout = f.timeout
+	k.timeout = o.Timeout
 	k.options = keyroute.Options{
-		Topic: p.topic, Partitions: len(topic.Leaders), Timeout: keySearchTimeout, Warn: f.input.warnOnce,
+		Topic: p.topic, Partitions: len(topic.Leaders), Timeout: keySearchTimeout, Warn: o.Input.warnOnce,
 	}
 	if !isKnown || k.options.Partitions < 2 {
 		return k, nil
 	}
 
-	k.client, err = f.broker.Connect(ctx, "korvet-produce", messages.Partitioner(), kgo.ProducerLinger(0))
+	k.client, err = o.Broker.Connect(ctx, "korvet-produce", messages.Partitioner(), kgo.ProducerLinger(0))
 	if err == nil {
 		context.AfterFunc(ctx, k.client.Close)
 	}

@@ -1,4 +1,4 @@
-package producecmd
+package loader
 
 import (
 	"bytes"
@@ -61,29 +61,29 @@ func (d destination) expectsSchema(part schema.Part) bool {
 }
 
 // useTopicSchemas chooses the topic's own subjects for the rows of a file, unless flags name others.
-func (f *produceFlags) useTopicSchemas(ctx context.Context, e *process.Env, p *producer) (err error) {
-	if !f.input.readsRows() {
+func (o *Options) useTopicSchemas(ctx context.Context, e *process.Env, p *producer) (err error) {
+	if !o.Input.readsRows() {
 		return nil
 	}
-	if f.encode.subject == "" {
-		f.encode.subject, err = f.topicSubject(ctx, e, p, schema.Value)
+	if o.Schemas.Subject == "" {
+		o.Schemas.Subject, err = o.topicSubject(ctx, e, p, schema.Value)
 	}
-	if err == nil && f.encode.keySubject == "" && len(f.input.keyFields) > 0 {
-		f.encode.keySubject, err = f.topicSubject(ctx, e, p, schema.Key)
+	if err == nil && o.Schemas.KeySubject == "" && len(o.Input.KeyFields) > 0 {
+		o.Schemas.KeySubject, err = o.topicSubject(ctx, e, p, schema.Key)
 	}
 
-	if f.encode.subject+f.encode.keySubject == "" {
-		f.encode.registry.Address = "" // It was given in case the topic has a schema, which is no mistake.
+	if o.Schemas.Subject+o.Schemas.KeySubject == "" {
+		o.Schemas.Registry.Address = "" // It was given in case the topic has a schema, which is no mistake.
 	}
 	return err
 }
 
 // topicSubject returns "" if the topic expects no schema for a part of its records, or none is registered.
-func (f *produceFlags) topicSubject(ctx context.Context, e *process.Env, p *producer, part schema.Part) (string, error) {
+func (o *Options) topicSubject(ctx context.Context, e *process.Env, p *producer, part schema.Part) (string, error) {
 	if !p.destination.expectsSchema(part) {
 		return "", nil
 	}
-	registry, err := f.encode.registry.Open(ctx, e, &f.broker)
+	registry, err := o.Schemas.Registry.Open(ctx, e, &o.Broker)
 	if err != nil {
 		return "", err
 	}
@@ -98,8 +98,8 @@ func (f *produceFlags) topicSubject(ctx context.Context, e *process.Env, p *prod
 }
 
 // warnOfEmptyColumns warns about the first value that gives the topic's table a row without columns.
-func (f *recordInput) warnOfEmptyColumns(line int, r *kgo.Record) {
-	if !f.checksColumns || r.Value == nil || namesSchema(r) {
+func (i *Input) warnOfEmptyColumns(line int, r *kgo.Record) {
+	if !i.checksColumns || r.Value == nil || namesSchema(r) {
 		return
 	}
 	text := bytes.TrimSpace(jsonscan.TrimBOM(r.Value))
@@ -111,8 +111,8 @@ func (f *recordInput) warnOfEmptyColumns(line int, r *kgo.Record) {
 	if len(text) == 0 || text[0] == '[' || text[0] == '{' {
 		advice = "for a JSON array, or objects over several lines, use --format documents"
 	}
-	f.checksColumns = false
-	f.warnOnce("columns", fmt.Sprintf("line %d: the value is not a JSON object, so it fills no column of the topic's "+
+	i.checksColumns = false
+	i.warnOnce("columns", fmt.Sprintf("line %d: the value is not a JSON object, so it fills no column of the topic's "+
 		"table; %s", line, advice))
 }
 

@@ -1,4 +1,4 @@
-package producecmd
+package loader
 
 import (
 	"cmp"
@@ -28,16 +28,16 @@ const (
 
 // checkSize bounds the input that is collected for one record, so that a missing quote cannot fill the memory. The
 // producer checks the exact size of the finished record.
-func (f *recordInput) checkSize(bytes int) error {
+func (i *Input) checkSize(bytes int) error {
 	if bytes <= ordinaryRecordBytes {
 		return nil
 	}
 
 	limit := 0
-	if f.topicLimit != nil {
-		limit = f.topicLimit()
+	if i.topicLimit != nil {
+		limit = i.topicLimit()
 	}
-	if f.format == "json" || f.format == "documents" || f.encoders.Value != nil {
+	if i.Format == "json" || i.Format == "documents" || i.encoders.Value != nil {
 		bytes /= jsonExpansion
 	}
 	if bytes <= limit {

@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/messages"
 	"github.com/korvet-io/korvet/internal/cli/cmdline"
 	"github.com/korvet-io/korvet/internal/cli/connection"
+	"github.com/korvet-io/korvet/internal/cli/consumer"
 	"github.com/korvet-io/korvet/internal/cli/output"
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/cli/progress"
@@ -28,21 +29,16 @@ import (
 )
 
 type consumeFlags struct {
-	broker                                 connection.Flags
-	registry                               connection.RegistryFlag
-	filter                                 search.Flags
-	fromBeginning, exitAtEnd, json, decode bool
-	offset, fromTime, untilTime            string
-	group, separator, format               string
-	limit                                  int64
-	timeout                                time.Duration
-	share                                  bool
+	broker                      connection.Flags
+	registry                    connection.RegistryFlag
+	filter                      search.Flags
+	consumer                    consumer.Consumer
+	fromBeginning, json, decode bool
+	offset, fromTime, untilTime string
+	separator, format           string
+	timeout                     time.Duration
 
-	topics     []string
-	query      messages.Query // without a topic
-	groupStart kgo.Offset     // query.From, for a group without committed offsets
-	last       int64          // N of --offset -N
-	formatter  *kgo.RecordFormatter
+	formatter *kgo.RecordFormatter
 }
 
 func New(e *process.Env) *cobra.Command {
@@ -64,7 +60,7 @@ from its committed offsets.
 			if err := f.validate(args); err != nil {
 				return usage.Error(err)
 			}
-			e.WarnAboutNames("group", f.group)
+			e.WarnAboutNames("group", f.consumer.Group)
 			return f.run(cmd.Context(), e)
 		},
 	}
@@ -80,14 +76,14 @@ func (f *consumeFlags) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.fromTime, "from-time", "",
 		"start at a `time`: 2026-01-31T08:00:00Z, an age such as 2h, or Unix milliseconds")
 	flags.StringVar(&f.untilTime, "until-time", "", "stop each partition before its first record from this `time`")
-	flags.Int64VarP(&f.limit, "num", "n", 0, "stop after this `number` of records; 0 means no limit")
-	flags.BoolVarP(&f.exitAtEnd, "exit-at-end", "e", false,
+	flags.Int64VarP(&f.consumer.Limit, "num", "n", 0, "stop after this `number` of records; 0 means no limit")
+	flags.BoolVarP(&f.consumer.ExitAtEnd, "exit-at-end", "e", false,
 		"stop at the current end of the topic, or when the group has caught up")
-	flags.StringVarP(&f.group, "group", "g", "", "join the consumer group of this `name`")
-	flags.BoolVar(&f.share, "share", false, "--group is a share group; each printed record is accepted")
-	flags.Int32SliceVarP(&f.query.Partitions, "partition", "p", nil,
+	flags.StringVarP(&f.consumer.Group, "group", "g", "", "join the consumer group of this `name`")
+	flags.BoolVar(&f.consumer.Share, "share", false, "--group is a share group; each printed record is accepted")
+	flags.Int32SliceVarP(&f.consumer.Query.Partitions, "partition", "p", nil,
 		"comma-separated partition `numbers` (default all)")
-	flags.BoolVar(&f.query.Uncommitted, "read-uncommitted", false, "include records of open and aborted transactions")
+	flags.BoolVar(&f.consumer.Query.Uncommitted, "read-uncommitted", false, "include records of open and aborted transactions")
 	flags.StringVarP(&f.separator, "key-separator", "K", "",
 		"print the key and this `text` before each value; \\t is a tab")
 	flags.BoolVar(&f.json, "json", false,
@@ -101,28 +97,28 @@ func (f *consumeFlags) define(flags *pflag.FlagSet) {
 		"stop after this time, with an error if --num or --exit-at-end was not reached")
 }
 
-// maxConsumedTopics bounds memory and connections: each topic has its own buffer and client.
-const maxConsumedTopics = 100
+// maxTopics bounds memory and connections: each topic has its own buffer and client.
+const maxTopics = 100
 
 func (f *consumeFlags) validate(args []string) error {
 	for _, topic := range units.SplitEach(args, units.SplitList) {
-		if !slices.Contains(f.topics, topic) {
-			f.topics = append(f.topics, topic)
+		if !slices.Contains(f.consumer.Topics, topic) {
+			f.consumer.Topics = append(f.consumer.Topics, topic)
 		}
 	}
 	if strings.EqualFold(f.format, "json") { // as in rpk
 		f.format, f.json = "", true
 	}
 	switch {
-	case len(f.topics) == 0 || slices.Contains(f.topics, ""):
+	case len(f.consumer.Topics) == 0 || slices.Contains(f.consumer.Topics, ""):
 		return errors.New("the topic's name is missing")
-	case len(f.topics) > maxConsumedTopics:
-		return fmt.Errorf("give at most %d topics", maxConsumedTopics)
-	case f.limit < 0:
+	case len(f.consumer.Topics) > maxTopics:
+		return fmt.Errorf("give at most %d topics", maxTopics)
+	case f.consumer.Limit < 0:
 		return errors.New("--num must not be negative; --offset -N prints the last N records")
-	case f.group != "" && len(f.query.Partitions) > 0:
+	case f.consumer.Group != "" && len(f.consumer.Query.Partitions) > 0:
 		return errors.New("--partition cannot be combined with --group, which assigns the partitions")
-	case f.group != "" && f.filter.Active():
+	case f.consumer.Group != "" && f.filter.Active():
 		return errors.New("--search and --filter cannot be combined with --group, " +
 			"which would commit the records that they skip")
 	case f.registry.Address != "" && !f.decode:
@@ -139,7 +135,6 @@ func (f *consumeFlags) validate(args []string) error {
 
 func (f *consumeFlags) run(ctx context.Context, e *process.Env) error {
 	out := newRecordPrinter(ctx, e.RawOut, f.json, cmdline.ExpandTabs(f.separator))
-	outage := &outageWarning{warn: e.Warn}
 	out.formatter, f.filter.Warn = f.formatter, e.Warn
 	if f.decode {
 		registry, err := f.registry.Open(ctx, e, &f.broker)
@@ -149,71 +144,68 @@ func (f *consumeFlags) run(ctx context.Context, e *process.Env) error {
 		f.filter.Decoder = messages.NewDecoder(registry)
 		out.decoder = &recordDecoder{decoder: f.filter.Decoder, registry: registry, warn: e.Warn}
 	}
+
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go watchPipe(ctx, e.RawOut, stop)
 	ctx, cancel := wait.WithOptionalTimeout(ctx, f.timeout)
 	defer cancel()
 	signal.Ignore(syscall.SIGPIPE) // so that `korvet consume | head` still leaves its group
+
 	if f.onlyNew() && output.IsTerminal(e.Err) {
 		fmt.Fprintln(e.Err, "Waiting for new records; --from-beginning also prints the stored ones. Ctrl-C stops.")
 	}
 	if fileType(e.RawOut).IsRegular() { // the other end of a pipe may write to the terminal
 		status := progress.Start(e, "consuming")
 		defer status.Stop()
-		status.Follow(func() string { return "consumed " + output.Count(int(out.printed.Load()), "record") })
+		status.Follow(func() string { return "consumed " + output.Count(int(out.Printed()), "record") })
 	}
-	client, err := f.broker.Connect(ctx, "korvet-consume", append(f.groupOptions(), kgo.WithHooks(outage))...)
+
+	client, err := f.openConsumer(ctx, e, out)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	} else if err != nil {
 		return err
 	}
 	defer client.CloseAllowingRebalance()
-	out.decoder.useSubjects(ctx, client, f.topics)
-	outage.enabled.Store(true)
-	if f.share {
-		err = f.readShare(ctx, client, out, outage)
-	} else if f.group != "" {
-		err = f.readGroup(ctx, client, out, e.Warn)
-	} else {
-		err = f.read(ctx, client, out, outage)
-	}
-	if err == nil && f.filter.Skipped > 0 && out.printed.Load() == 0 && output.IsTerminal(e.Err) {
+	out.decoder.useSubjects(ctx, client, f.consumer.Topics)
+
+	err = f.consumer.Read(ctx, client)
+	if err == nil && f.filter.Skipped > 0 && out.Printed() == 0 && output.IsTerminal(e.Err) {
 		fmt.Fprintf(e.Err, "No match in %s.\n", output.Count(f.filter.Skipped, "record"))
 	}
+
 	switch timedOut := errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil; {
-	case timedOut && (f.exitAtEnd || f.limit > 0):
-		return fmt.Errorf("--timeout %v expired after %s", f.timeout, output.Count(int(out.printed.Load()), "record"))
+	case timedOut && (f.consumer.ExitAtEnd || f.consumer.Limit > 0):
+		return fmt.Errorf("--timeout %v expired after %s", f.timeout, output.Count(int(out.Printed()), "record"))
 	case timedOut, errors.Is(err, context.Canceled), errors.Is(err, syscall.EPIPE):
 		return nil
 	}
 	return err
 }
 
-var errLimitReached = errors.New("--num was reached")
+func (f *consumeFlags) openConsumer(ctx context.Context, e *process.Env, out *recordPrinter) (*kgo.Client, error) {
+	c := &f.consumer
+	c.Connect = func(ctx context.Context, more ...kgo.Opt) (*kgo.Client, error) {
+		return f.broker.Connect(ctx, "korvet-consume", more...)
+	}
+	c.Matches = f.filter.Matches
+	c.Out = out
+	c.Warn = e.Warn
+	return c.Open(ctx)
+}
 
-func (f *consumeFlags) read(ctx context.Context, client *kgo.Client, out *recordPrinter, outage *outageWarning) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	topics := messages.Topics{Names: f.topics, Query: f.query, Connect: func(ctx context.Context) (*kgo.Client, error) {
-		return f.broker.Connect(ctx, "korvet-consume", kgo.WithHooks(outage))
-	}}
-	topics.Query.OnProgress = func(messages.Progress) {
-		if out.buffer.Flush() != nil { // the buffer keeps the error
-			cancel()
-		}
+func (f *consumeFlags) validateShare() error {
+	switch {
+	case !f.consumer.Share:
+	case f.consumer.Group == "":
+		return errors.New("--share needs --group")
+	case f.offset+f.fromTime != "":
+		return errors.New("--offset and --from-time cannot be combined with --share; " +
+			"set the start with 'korvet groups create --share' or 'korvet groups alter'")
+	case f.consumer.Query.Uncommitted:
+		return errors.New("--read-uncommitted cannot be combined with --share, " +
+			"which follows the group's share.isolation.level")
 	}
-	err := topics.Read(ctx, client, func(r *kgo.Record) error {
-		if matches, err := f.filter.Matches(ctx, r); !matches {
-			return err
-		} else if err := out.print(ctx, r); err != nil || out.printed.Load() != f.limit {
-			return err
-		}
-		return errLimitReached
-	})
-	if err == errLimitReached || errors.Is(ctx.Err(), context.Canceled) { // stopping during an outage is no failure
-		err = nil
-	}
-	return cmp.Or(out.buffer.Flush(), err)
+	return nil
 }

@@ -101,7 +101,7 @@ func (f *getFlags) run(ctx context.Context, e *process.Env, topic string, keys [
 	}
 
 	missing, err := f.printAll(ctx, e, lookup, keys, out)
-	if err := cmp.Or(err, out.buffer.Flush()); err != nil {
+	if err := cmp.Or(err, out.Flush()); err != nil {
 		return err
 	}
 	switch len(missing) {

@@ -7,12 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -46,7 +42,8 @@ func newRecordPrinter(ctx context.Context, out io.Writer, asJSON bool, separator
 	return p
 }
 
-func (p *recordPrinter) print(ctx context.Context, r *kgo.Record) (err error) {
+// Print implements consumer.Printer.
+func (p *recordPrinter) Print(ctx context.Context, r *kgo.Record) (err error) {
 	var d messages.DecodedRecord
 	if p.json != nil || p.formatter != nil || p.separator != "" {
 		d.KeyDecoded, d.KeySchema, err = p.decoder.decode(ctx, r, schema.Key)
@@ -59,6 +56,12 @@ func (p *recordPrinter) print(ctx context.Context, r *kgo.Record) (err error) {
 	}
 	return p.printDecoded(r, d)
 }
+
+// Flush implements consumer.Printer.
+func (p *recordPrinter) Flush() error { return p.buffer.Flush() }
+
+// Printed implements consumer.Printer.
+func (p *recordPrinter) Printed() int64 { return p.printed.Load() }
 
 // printDecoded prints a record with the decoded parts of d in place of its own.
 func (p *recordPrinter) printDecoded(r *kgo.Record, d messages.DecodedRecord) (err error) {
@@ -104,22 +107,4 @@ func parseRecordFormat(template string) (*kgo.RecordFormatter, error) {
 		return nil, fmt.Errorf(`--format: %w; write a template like '%%t %%p %%o %%k %%v\n'`, err)
 	}
 	return formatter, nil
-}
-
-// outageWarning warns once per outage of a broker, which would otherwise look like a topic without new records.
-type outageWarning struct {
-	warn    func(string)
-	enabled atomic.Bool
-	down    sync.Map // by address
-}
-
-// OnBrokerConnect implements kgo.HookBrokerConnect.
-func (w *outageWarning) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
-	failed, ok := errors.AsType[*net.OpError](err)
-	if !ok || failed.Op != "dial" || errors.Is(err, context.Canceled) || !w.enabled.Load() {
-		w.down.Delete(address)
-	} else if _, known := w.down.Swap(address, true); !known {
-		w.warn(fmt.Sprintf("cannot reach the broker at %s, retrying: %v", address, failed.Err))
-	}
 }

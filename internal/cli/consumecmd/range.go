@@ -24,26 +24,26 @@ func (f *consumeFlags) parseRange() error {
 	case end != "" && f.untilTime != "":
 		return errors.New("give only one end: in --offset or in --until-time")
 	}
-	f.exitAtEnd = f.exitAtEnd || end+f.untilTime != ""
+	f.consumer.ExitAtEnd = f.consumer.ExitAtEnd || end+f.untilTime != ""
 	if isRange && f.fromTime == "" {
 		start = cmp.Or(start, "start")
 	}
 	if err := cmp.Or(f.parseStart(start), f.parseEnd(end)); err != nil {
 		return err
 	}
-	f.query.Follow = !f.exitAtEnd
+	f.consumer.Query.Follow = !f.consumer.ExitAtEnd
 	switch {
-	case f.query.Until == nil:
-	case f.group != "":
+	case f.consumer.Query.Until == nil:
+	case f.consumer.Group != "":
 		return errors.New("--until-time and the end of an --offset range cannot be combined with --group")
-	case !f.query.From.Before(*f.query.Until):
+	case !f.consumer.Query.From.Before(*f.consumer.Query.Until):
 		return errors.New("the range is empty: its end, which is left out, must be after its start")
 	}
 	return nil
 }
 
 func (f *consumeFlags) onlyNew() bool {
-	return !f.fromBeginning && !f.exitAtEnd && f.offset+f.fromTime+f.group == ""
+	return !f.fromBeginning && !f.consumer.ExitAtEnd && f.offset+f.fromTime+f.consumer.Group == ""
 }
 
 func isEnd(word string) bool { return word == "end" || word == "latest" || word == "newest" }
@@ -61,18 +61,19 @@ func (f *consumeFlags) parseStart(word string) error {
 		if err != nil {
 			return fmt.Errorf("--from-time: %w", err)
 		}
-		f.query.From, f.groupStart = messages.AtTime(ms), at.AfterMilli(ms)
+		f.consumer.Query.From, f.consumer.GroupStart = messages.AtTime(ms), at.AfterMilli(ms)
+		f.consumer.StartsAtTime = true
 	case f.onlyNew(), isEnd(word):
-		f.query.From, f.groupStart = messages.BeforeEnd(0), at.AtEnd()
+		f.consumer.Query.From, f.consumer.GroupStart = messages.BeforeEnd(0), at.AtEnd()
 	case word == "", word == "start", word == "earliest", word == "oldest", word == "beginning":
-		f.groupStart = at.AtStart()
+		f.consumer.GroupStart = at.AtStart()
 	case err != nil:
 		return f.badOffset()
 	case n < 0:
-		f.last = -max(n, -math.MaxInt64)
-		f.query.From, f.groupStart = messages.BeforeEnd(f.last), at.AtEnd() // see adjustStart
+		f.consumer.Last = -max(n, -math.MaxInt64)
+		f.consumer.Query.From, f.consumer.GroupStart = messages.BeforeEnd(f.consumer.Last), at.AtEnd() // A group counts back from there.
 	default:
-		f.query.From, f.groupStart = messages.AtOffset(n), at.At(n)
+		f.consumer.Query.From, f.consumer.GroupStart = messages.AtOffset(n), at.At(n)
 	}
 	return nil
 }
@@ -84,12 +85,12 @@ func (f *consumeFlags) parseEnd(word string) error {
 		if err != nil {
 			return fmt.Errorf("--until-time: %w", err)
 		}
-		f.query.Until = new(messages.AtTime(ms))
+		f.consumer.Query.Until = new(messages.AtTime(ms))
 	case word == "", isEnd(word):
 	case err != nil || n < 0:
 		return f.badOffset()
 	default:
-		f.query.Until = new(messages.AtOffset(n))
+		f.consumer.Query.Until = new(messages.AtOffset(n))
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package consumecmd
+package consumer
 
 import (
 	"cmp"
@@ -20,40 +20,25 @@ import (
 // maxShareRecords bounds the records that consume holds locked.
 const maxShareRecords = 500
 
-func (f *consumeFlags) validateShare() error {
-	switch {
-	case !f.share:
-	case f.group == "":
-		return errors.New("--share needs --group")
-	case f.offset+f.fromTime != "":
-		return errors.New("--offset and --from-time cannot be combined with --share; " +
-			"set the start with 'korvet groups create --share' or 'korvet groups alter'")
-	case f.query.Uncommitted:
-		return errors.New("--read-uncommitted cannot be combined with --share, " +
-			"which follows the group's share.isolation.level")
-	}
-	return nil
-}
-
 // readShare prints records as a member of a share group, and accepts each after it was written.
-func (f *consumeFlags) readShare(
-	ctx context.Context, admin *kgo.Client, out *recordPrinter, outage *outageWarning,
+func (c *Consumer) readShare(
+	ctx context.Context, admin *kgo.Client,
 ) error {
-	if err := f.checkTopics(ctx, admin); err != nil {
+	if err := c.checkTopics(ctx, admin); err != nil {
 		return err
 	}
-	if err := f.prepareShare(ctx, admin); err != nil {
+	if err := c.prepareShare(ctx, admin); err != nil {
 		return err
 	}
 	var failed sync.Once
-	member, err := f.broker.Connect(ctx, "korvet-consume", kgo.ShareGroup(f.group), kgo.ConsumeTopics(f.topics...),
-		kgo.ShareMaxRecords(int32(min(cmp.Or(f.limit, maxShareRecords), maxShareRecords))), kgo.ShareMaxRecordsStrict(),
-		kgo.FetchMaxWait(groupPollWait), kgo.WithHooks(outage),
+	member, err := c.Connect(ctx, kgo.ShareGroup(c.Group), kgo.ConsumeTopics(c.Topics...),
+		kgo.ShareMaxRecords(int32(min(cmp.Or(c.Limit, maxShareRecords), maxShareRecords))), kgo.ShareMaxRecordsStrict(),
+		kgo.FetchMaxWait(groupPollWait), kgo.WithHooks(&c.outage),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			if err := results.Error(); err != nil {
 				failed.Do(func() {
-					outage.warn(fmt.Sprintf("group %s may get printed records again, because an acknowledgement "+
-						"failed: %v", kafkaadmin.Name(f.group), err))
+					c.Warn(fmt.Sprintf("group %s may get printed records again, because an acknowledgement "+
+						"failed: %v", kafkaadmin.Name(c.Group), err))
 				})
 			}
 		}))
@@ -61,16 +46,16 @@ func (f *consumeFlags) readShare(
 		return err
 	}
 	defer member.Close()
-	for f.limit == 0 || out.printed.Load() < f.limit {
-		records, err := f.poll(ctx, member, max(0, f.limit-out.printed.Load()), outage.warn)
+	for c.Limit == 0 || c.Out.Printed() < c.Limit {
+		records, err := c.poll(ctx, member, max(0, c.Limit-c.Out.Printed()))
 		if err == nil {
-			err = printAndAccept(ctx, member, records, out)
+			err = printAndAccept(ctx, member, records, c.Out)
 		}
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		if len(records) == 0 && f.exitAtEnd {
-			if behind, err := f.shareIsBehind(ctx, admin); err != nil || !behind {
+		if len(records) == 0 && c.ExitAtEnd {
+			if behind, err := c.shareIsBehind(ctx, admin); err != nil || !behind {
 				return err
 			}
 		}
@@ -80,31 +65,31 @@ func (f *consumeFlags) readShare(
 
 // prepareShare starts an empty group at the beginning of the topics that are new to it, as a consumer group does,
 // unless it has its own share.auto.offset.reset.
-func (f *consumeFlags) prepareShare(ctx context.Context, client *kgo.Client) error {
+func (c *Consumer) prepareShare(ctx context.Context, client *kgo.Client) error {
 	admin := kadm.NewClient(client)
-	found, err := groups.Describe(ctx, client, []string{f.group})
+	found, err := groups.Describe(ctx, client, []string{c.Group})
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
 	case err != nil:
 		return err
 	case found[0].Type != groups.Share:
-		return fmt.Errorf("group %s is not a share group: leave out --share", kafkaadmin.Name(f.group))
+		return fmt.Errorf("group %s is not a share group: leave out --share", kafkaadmin.Name(c.Group))
 	}
-	starts, err := groups.ShareStarts(ctx, admin, f.group)
+	starts, err := groups.ShareStarts(ctx, admin, c.Group)
 	if err != nil {
-		return kafkaadmin.GroupError("read offsets of", f.group, err, "")
+		return kafkaadmin.GroupError("read offsets of", c.Group, err, "")
 	}
 	reset := groups.ResetOptions{Strategy: groups.ToEarliest, Execute: true, Share: true}
-	for _, topic := range f.topics {
+	for _, topic := range c.Topics {
 		if starts[topic] == nil {
 			reset.Selections = append(reset.Selections, kafkaadmin.Selection{Topic: topic})
 		}
 	}
-	if len(reset.Selections) == 0 || hasOwnReset(ctx, client, f.group) {
+	if len(reset.Selections) == 0 || hasOwnReset(ctx, client, c.Group) {
 		return nil
 	}
-	if _, err = groups.Reset(ctx, client, []string{f.group}, reset); err != nil {
-		if found, _ := groups.Describe(ctx, client, []string{f.group}); len(found) > 0 && len(found[0].Members) > 0 {
+	if _, err = groups.Reset(ctx, client, []string{c.Group}, reset); err != nil {
+		if found, _ := groups.Describe(ctx, client, []string{c.Group}); len(found) > 0 && len(found[0].Members) > 0 {
 			return nil // the group's setting decides
 		}
 	}
@@ -122,15 +107,15 @@ func hasOwnReset(ctx context.Context, client *kgo.Client, group string) bool {
 }
 
 // printAndAccept releases the records if they cannot be written. It tells the broker even if ctx has ended.
-func printAndAccept(ctx context.Context, member *kgo.Client, records []*kgo.Record, out *recordPrinter) (err error) {
+func printAndAccept(ctx context.Context, member *kgo.Client, records []*kgo.Record, out Printer) (err error) {
 	if len(records) == 0 {
 		return nil
 	}
 	for i := 0; i < len(records) && err == nil; i++ {
-		err = out.print(ctx, records[i])
+		err = out.Print(ctx, records[i])
 	}
 	status := kgo.AckAccept
-	if err = cmp.Or(err, out.buffer.Flush()); err != nil {
+	if err = cmp.Or(err, out.Flush()); err != nil {
 		status = kgo.AckRelease
 	}
 	member.MarkAcks(status, records...)
@@ -140,13 +125,13 @@ func printAndAccept(ctx context.Context, member *kgo.Client, records []*kgo.Reco
 }
 
 // shareIsBehind reports whether the group has unfinished records, which include those that other members hold.
-func (f *consumeFlags) shareIsBehind(ctx context.Context, client *kgo.Client) (bool, error) {
-	described, err := kadm.NewClient(client).DescribeShareGroupOffsets(ctx, f.group)
-	if err = cmp.Or(err, described[f.group].Err); err != nil {
-		return false, kafkaadmin.GroupError("read offsets of", f.group, err, "")
+func (c *Consumer) shareIsBehind(ctx context.Context, client *kgo.Client) (bool, error) {
+	described, err := kadm.NewClient(client).DescribeShareGroupOffsets(ctx, c.Group)
+	if err = cmp.Or(err, described[c.Group].Err); err != nil {
+		return false, kafkaadmin.GroupError("read offsets of", c.Group, err, "")
 	}
-	offsets := described[f.group].Offsets
-	return slices.ContainsFunc(f.topics, func(topic string) bool {
+	offsets := described[c.Group].Offsets
+	return slices.ContainsFunc(c.Topics, func(topic string) bool {
 		for _, o := range offsets[topic] {
 			if o.Lag != 0 {
 				return true

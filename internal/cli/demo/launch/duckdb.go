@@ -1,4 +1,4 @@
-package democmd
+package launch
 
 import (
 	"context"
@@ -17,14 +17,14 @@ func duckDBSetting(e *process.Env) string {
 	return "korvet.sql.duckdb-dir=" + e.Variable(duckdbinstall.DirVariable)
 }
 
-func (f *demoFlags) installer(e *process.Env) demo.Installer {
+func (o *Options) installer(e *process.Env) demo.Installer {
 	return func(ctx context.Context, progress func(string)) error {
 		if _, err := install.Find(e.Variable(duckdbinstall.DirVariable)); err == nil {
 			return nil
 		}
 
 		missing := fmt.Errorf("this query needs DuckDB: run `%s duckdb install`", shellword.Quote(os.Args[0]))
-		if f.noDownload {
+		if o.NoDownload {
 			return missing
 		}
 		if _, _, err := install.Install(ctx, duckdbinstall.Options{}.Resolve(e, progress)); err != nil {

@@ -2,19 +2,17 @@ package initcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/cli/prompt"
+	"github.com/korvet-io/korvet/internal/cli/provision"
 	"github.com/korvet-io/korvet/internal/cli/settings"
 	"github.com/korvet-io/korvet/internal/cli/usage"
-	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/setup"
 )
 
@@ -55,15 +53,11 @@ func New(e *process.Env) *cobra.Command {
 	return cmd
 }
 
-// installation is one run of korvet init.
-type installation struct {
-	*initFlags
-	env    *process.Env
-	target setup.Target
-	plan   *setup.Plan
-
-	written  *setup.Written
-	settings *config.Config // of the first machine, as it will read them
+func (f *initFlags) newInstallation(e *process.Env, target setup.Target) *provision.Installation {
+	return &provision.Installation{
+		Env: e, Target: target, Kind: f.kind, From: f.from, ProfileName: f.profile,
+		SkipStoreCheck: f.skipStoreCheck, NoDownload: f.noDownload,
+	}
 }
 
 // create sets up a new installation.
@@ -74,9 +68,9 @@ func (f *initFlags) create(ctx context.Context, e *process.Env) error {
 	}
 
 	// The user should learn of a taken folder before the other questions.
-	i := &installation{initFlags: f, env: e, target: f.chooseTarget(e, f.kind != setup.Cluster)}
+	i := f.newInstallation(e, f.chooseTarget(e, f.kind != setup.Cluster))
 	if f.kind != setup.Cluster {
-		if err := i.target.CheckFree(setup.SettingsFile); err != nil {
+		if err := i.Target.CheckFree(setup.SettingsFile); err != nil {
 			return err
 		}
 	}
@@ -84,39 +78,20 @@ func (f *initFlags) create(ctx context.Context, e *process.Env) error {
 	if err != nil {
 		return err
 	}
-	options.Service = i.target.Service != nil
-	options.Now = time.Now()
 
-	profile, err := i.newAdminProfile(options)
-	if err != nil {
+	if err := i.Create(ctx, options); err != nil {
 		return err
 	}
-	i.plan, err = setup.NewPlan(options)
-	if err != nil {
-		return err
-	}
-	if err := i.write(ctx, profile.save); err != nil {
-		return err
-	}
-
-	i.prepareMachine(ctx)
-	i.printSummary(options, profile)
+	printer{i}.printSummary(options)
 	return nil
 }
 
-// installMachine installs one of the folders of a cluster on its machine.
-func (f *initFlags) installMachine(ctx context.Context, e *process.Env) (err error) {
-	i := &installation{initFlags: f, env: e, target: f.chooseTarget(e, true)}
-	i.plan, err = setup.ReadMachine(f.from, i.target.Service != nil)
-	if err != nil {
+func (f *initFlags) installMachine(ctx context.Context, e *process.Env) error {
+	i := f.newInstallation(e, f.chooseTarget(e, true))
+	if err := i.InstallMachine(ctx); err != nil {
 		return err
 	}
-	if err := i.write(ctx, func() error { return nil }); err != nil {
-		return err
-	}
-
-	i.prepareMachine(ctx)
-	i.printMachine()
+	printer{i}.printMachine()
 	return nil
 }
 
@@ -131,22 +106,4 @@ func (f *initFlags) chooseTarget(e *process.Env, runsHere bool) setup.Target {
 		fmt.Fprintln(e.Err, "korvet: setting up a broker in this folder; for the package's service, run the command with sudo")
 	}
 	return setup.Target{Dir: filepath.Clean(f.dir)}
-}
-
-// write creates the files, checks them and calls finish. After a failure none is left, so the user can run the command
-// again.
-func (i *installation) write(ctx context.Context, finish func() error) (err error) {
-	i.written, err = i.target.Write(i.plan.Files)
-	if err != nil {
-		return err
-	}
-
-	err = i.check(ctx)
-	if err == nil {
-		err = finish()
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("nothing was written: %w", err), i.written.Undo())
-	}
-	return nil
 }

@@ -12,48 +12,52 @@ import (
 
 	"github.com/korvet-io/korvet/internal/cli/connection"
 	"github.com/korvet-io/korvet/internal/cli/profiles"
+	"github.com/korvet-io/korvet/internal/cli/provision"
 	"github.com/korvet-io/korvet/internal/setup"
 	"github.com/korvet-io/korvet/internal/util/shellword"
 )
 
-func (i *installation) say(format string, args ...any) { fmt.Fprintf(i.env.Out, format+"\n", args...) }
+// printer says what was installed, and what to do next.
+type printer struct{ *provision.Installation }
 
-func (i *installation) printSummary(o setup.Options, profile *adminProfile) {
-	i.printFiles()
-	i.printRetention(o)
+func (p printer) say(format string, args ...any) { fmt.Fprintf(p.Env.Out, format+"\n", args...) }
+
+func (p printer) printSummary(o setup.Options) {
+	p.printFiles()
+	p.printRetention(o)
 	if o.Kind.Secured() {
-		i.printAccess(profile)
+		p.printAccess()
 	}
 
 	if o.Kind == setup.Cluster {
-		i.say("\nCopy each machine's folder to it, and run there, with sudo if the package is installed:")
-		i.say("  korvet init --from %s   # the folder's name", shellword.Quote(o.Hosts[0]))
-		i.say("It prints the command that starts the machine. The cluster begins when all run. Then, from here:")
+		p.say("\nCopy each machine's folder to it, and run there, with sudo if the package is installed:")
+		p.say("  korvet init --from %s   # the folder's name", shellword.Quote(o.Hosts[0]))
+		p.say("It prints the command that starts the machine. The cluster begins when all run. Then, from here:")
 	} else {
-		i.say("\nStart the broker:\n  %s", i.startCommand())
-		i.say("Its console is at %s. Then:", i.consoleURL())
+		p.say("\nStart the broker:\n  %s", p.startCommand())
+		p.say("Its console is at %s. Then:", p.consoleURL())
 	}
 
-	connect := i.connectionFlags(profile)
+	connect := p.connectionFlags()
 	if !o.Kind.Secured() {
-		i.say("  echo '{\"city\":\"Rome\"}' | korvet produce trips%s\n  korvet sql 'SELECT city FROM trips'%[1]s", connect)
+		p.say("  echo '{\"city\":\"Rome\"}' | korvet produce trips%s\n  korvet sql 'SELECT city FROM trips'%[1]s", connect)
 		return
 	}
-	i.say("  korvet topics create orders%s", connect)
-	i.say("  korvet users create-app shop --write orders --read orders%s", connect)
-	i.say("  korvet doctor --production%s", connect)
+	p.say("  korvet topics create orders%s", connect)
+	p.say("  korvet users create-app shop --write orders --read orders%s", connect)
+	p.say("  korvet doctor --production%s", connect)
 }
 
-func (i *installation) printMachine() {
-	i.printFiles()
-	i.say("%s is no longer needed, and has secrets: delete it.", i.from)
-	i.say("\nStart this machine:\n  %s", i.startCommand())
+func (p printer) printMachine() {
+	p.printFiles()
+	p.say("%s is no longer needed, and has secrets: delete it.", p.From)
+	p.say("\nStart this machine:\n  %s", p.startCommand())
 }
 
 // printFiles names the files and folders at the top of the target.
-func (i *installation) printFiles() {
+func (p printer) printFiles() {
 	var names []string
-	for _, f := range i.plan.Files {
+	for _, f := range p.Plan.Files {
 		name, _, inFolder := strings.Cut(f.Path, "/")
 		if inFolder {
 			name += "/"
@@ -63,59 +67,59 @@ func (i *installation) printFiles() {
 	slices.Sort(names)
 
 	where := ""
-	if i.target.Dir != "." {
-		where = " in " + i.target.Dir
+	if p.Target.Dir != "." {
+		where = " in " + p.Target.Dir
 	}
-	i.say("Wrote %s%s.", strings.Join(slices.Compact(names), ", "), where)
-	if aside := i.written.SetAside; aside != "" {
-		i.say("The package's unused settings are now %s.", aside)
+	p.say("Wrote %s%s.", strings.Join(slices.Compact(names), ", "), where)
+	if aside := p.Written.SetAside; aside != "" {
+		p.say("The package's unused settings are now %s.", aside)
 	}
 }
 
-func (i *installation) printRetention(o setup.Options) {
+func (p printer) printRetention(o setup.Options) {
 	switch {
 	case !o.HasTables():
-		i.say("\nRecords are kept %s. Without a store there are no tables, and all records must fit in Redis.", o.Records)
+		p.say("\nRecords are kept %s. Without a store there are no tables, and all records must fit in Redis.", o.Records)
 	case o.KeepsRowsLonger():
-		i.say("\nRecords are kept %s, and their rows in the tables %s.", o.Records, o.Rows)
+		p.say("\nRecords are kept %s, and their rows in the tables %s.", o.Records, o.Rows)
 	case o.Records == setup.Forever:
-		i.say("\nRecords and their rows in the tables are kept forever.")
+		p.say("\nRecords and their rows in the tables are kept forever.")
 	default:
-		i.say("\nRecords are kept %s, and then their rows leave the tables too.", o.Records)
-		i.say("To keep rows longer, set table-retention-time in %s before you create topics.", setup.SettingsFile)
+		p.say("\nRecords are kept %s, and then their rows leave the tables too.", o.Records)
+		p.say("To keep rows longer, set table-retention-time in %s before you create topics.", setup.SettingsFile)
 	}
 }
 
-func (i *installation) printAccess(profile *adminProfile) {
+func (p printer) printAccess() {
 	saved := ""
-	if profile.name != "" {
-		saved = " and in your profile " + profile.name
+	if p.Profile.Name != "" {
+		saved = " and in your profile " + p.Profile.Name
 	}
-	i.say("\nThe password of the user %s is in %s%s.", setup.AdminUser, i.target.Path(setup.PasswordFile), saved)
+	p.say("\nThe password of the user %s is in %s%s.", setup.AdminUser, p.Target.Path(setup.PasswordFile), saved)
 
-	if i.plan.TrustFile != "" {
-		i.say("Clients must trust %s.", i.target.Path(i.plan.TrustFile))
+	if p.Plan.TrustFile != "" {
+		p.say("Clients must trust %s.", p.Target.Path(p.Plan.TrustFile))
 	}
-	if !i.plan.Expires.IsZero() {
-		i.say("Run 'korvet certificates renew' before %s. 'korvet doctor' and an alert remind you.",
-			i.plan.Expires.Format(time.DateOnly))
+	if !p.Plan.Expires.IsZero() {
+		p.say("Run 'korvet certificates renew' before %s. 'korvet doctor' and an alert remind you.",
+			p.Plan.Expires.Format(time.DateOnly))
 	}
-	i.say("Keep a copy of the folders %s and %s on another machine, out of others' reach.",
-		i.target.Path(setup.AdminFolder), i.target.Path(path.Join(i.plan.Folders[0], setup.SecretsFolder)))
+	p.say("Keep a copy of the folders %s and %s on another machine, out of others' reach.",
+		p.Target.Path(setup.AdminFolder), p.Target.Path(path.Join(p.Plan.Folders[0], setup.SecretsFolder)))
 }
 
-func (i *installation) startCommand() string {
+func (p printer) startCommand() string {
 	switch {
-	case i.target.Service != nil:
+	case p.Target.Service != nil:
 		return "sudo systemctl enable --now korvet"
-	case i.target.Dir == ".":
+	case p.Target.Dir == ".":
 		return "korvet server"
 	}
-	return "korvet server --config " + shellword.Quote(i.target.Path(setup.SettingsFile))
+	return "korvet server --config " + shellword.Quote(p.Target.Path(setup.SettingsFile))
 }
 
-func (i *installation) consoleURL() string {
-	c := i.settings
+func (p printer) consoleURL() string {
+	c := p.Settings
 	scheme := "http://"
 	if c.HTTP.TLS.Enabled {
 		scheme = "https://"
@@ -124,24 +128,24 @@ func (i *installation) consoleURL() string {
 }
 
 // connection.Flags returns what a command needs to reach the new installation, and not the one of the current profile.
-func (i *installation) connectionFlags(profile *adminProfile) string {
-	broker := &i.settings.Broker
+func (p printer) connectionFlags() string {
+	broker := &p.Settings.Broker
 	switch {
-	case profile.name != "" && profile.current == profile.name:
+	case p.Profile.Name != "" && p.Profile.Current == p.Profile.Name:
 		return ""
-	case profile.name != "":
-		return " --profile " + profile.name
-	case i.kind.Secured():
+	case p.Profile.Name != "":
+		return " --profile " + p.Profile.Name
+	case p.Kind.Secured():
 		trust := " --tls"
-		if i.plan.TrustFile != "" {
-			trust = " --tls-ca-file " + shellword.Quote(i.target.Path(i.plan.TrustFile))
+		if p.Plan.TrustFile != "" {
+			trust = " --tls-ca-file " + shellword.Quote(p.Target.Path(p.Plan.TrustFile))
 		}
 		return fmt.Sprintf(" -b %s%s --sasl-username %s --sasl-password-file %s",
-			shellword.Quote(profile.bootstrap()), trust, setup.AdminUser, shellword.Quote(i.target.Path(setup.PasswordFile)))
+			shellword.Quote(p.Profile.Bootstrap()), trust, setup.AdminUser, shellword.Quote(p.Target.Path(setup.PasswordFile)))
 	}
 
 	address := net.JoinHostPort(broker.AdvertisedHost, strconv.Itoa(broker.Port))
-	if address == connection.DefaultBootstrap && profile.current == profiles.None {
+	if address == connection.DefaultBootstrap && p.Profile.Current == profiles.None {
 		return ""
 	}
 	return " -b " + shellword.Quote(address)

@@ -1,4 +1,4 @@
-package initcmd
+package provision
 
 import (
 	"context"
@@ -25,18 +25,18 @@ import (
 const storeCheckTimeout = 30 * time.Second
 
 // check reads the written settings as a broker will, and tries the store.
-func (i *installation) check(ctx context.Context) error {
-	for n, folder := range i.plan.Folders {
-		c, _, err := settings.LoadSources(config.Sources{File: i.target.Path(path.Join(folder, setup.SettingsFile)), Warn: i.env.Warn})
+func (i *Installation) check(ctx context.Context) error {
+	for n, folder := range i.Plan.Folders {
+		c, _, err := settings.LoadSources(config.Sources{File: i.Target.Path(path.Join(folder, setup.SettingsFile)), Warn: i.Env.Warn})
 		if err != nil {
 			return err
 		}
 		if n == 0 {
-			i.settings = c
+			i.Settings = c
 		}
 	}
 
-	if service := i.target.Service; service != nil {
+	if service := i.Target.Service; service != nil {
 		if err := i.checkService(service); err != nil {
 			return err
 		}
@@ -45,8 +45,8 @@ func (i *installation) check(ctx context.Context) error {
 }
 
 // checkService finds the paths that work for root, but not within the limits of the systemd unit.
-func (i *installation) checkService(service *setup.Service) error {
-	c := i.settings
+func (i *Installation) checkService(service *setup.Service) error {
+	c := i.Settings
 	for _, file := range []string{c.Broker.TLS.CertFile, c.Broker.TLS.KeyFile} {
 		if file == "" {
 			continue
@@ -67,7 +67,7 @@ func (i *installation) checkService(service *setup.Service) error {
 	}
 	for _, dir := range dirs {
 		if !strings.HasPrefix(dir+"/", setup.ServiceStateDir+"/") {
-			i.env.Warn(fmt.Sprintf("the service may write only to %s: give %s to the user korvet, and add it to "+
+			i.Env.Warn(fmt.Sprintf("the service may write only to %s: give %s to the user korvet, and add it to "+
 				"ReadWritePaths with 'systemctl edit korvet'", setup.ServiceStateDir, dir))
 		}
 	}
@@ -75,18 +75,18 @@ func (i *installation) checkService(service *setup.Service) error {
 }
 
 // checkStore leaves out a directory, which only the broker's user on the broker's machine could try.
-func (i *installation) checkStore(ctx context.Context) error {
-	remote := &i.settings.Storage.Remote
-	if remote.Path == "" || strings.HasPrefix(remote.Path, "file:") || i.skipStoreCheck {
+func (i *Installation) checkStore(ctx context.Context) error {
+	remote := &i.Settings.Storage.Remote
+	if remote.Path == "" || strings.HasPrefix(remote.Path, "file:") || i.SkipStoreCheck {
 		return nil
 	}
 
-	defer progress.Start(i.env, "checking "+remote.Path).Stop()
+	defer progress.Start(i.Env, "checking "+remote.Path).Stop()
 	limited, cancel := context.WithTimeout(ctx, storeCheckTimeout)
 	defer cancel()
 
 	// A machine that is installed from its folder may replace one of a cluster that has data.
-	findings := doctor.NewStore(limited, i.settings, i.from == "")
+	findings := doctor.NewStore(limited, i.Settings, i.From == "")
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -95,35 +95,35 @@ func (i *installation) checkStore(ctx context.Context) error {
 		case redischeck.Error:
 			return fmt.Errorf("%s: %s\n%s, or give --skip-store-check", remote.Path, finding.Message, finding.Fix)
 		case redischeck.Warning:
-			i.env.Warn(remote.Path + ": " + finding.Message + ": " + finding.Fix)
+			i.Env.Warn(remote.Path + ": " + finding.Message + ": " + finding.Fix)
 		}
 	}
 
 	if strings.HasPrefix(remote.Path, "s3") && remote.S3.AccessKeyID == "" {
-		i.env.Warn("the bucket was checked with your own AWS credentials, which the broker must find too")
+		i.Env.Warn("the bucket was checked with your own AWS credentials, which the broker must find too")
 	}
 	return nil
 }
 
 // prepareMachine installs DuckDB, and warns of what would keep the broker from starting here.
-func (i *installation) prepareMachine(ctx context.Context) {
-	if !i.noDownload {
-		quiet := *i.env
+func (i *Installation) prepareMachine(ctx context.Context) {
+	if !i.NoDownload {
+		quiet := *i.Env
 		quiet.Out = io.Discard
-		if err := (duckdbinstall.Options{Dir: i.settings.SQL.DuckDBDir}).Install(ctx, &quiet); err != nil {
-			i.env.Warn(fmt.Sprintf("SQL works after 'korvet duckdb install': %v", err))
+		if err := (duckdbinstall.Options{Dir: i.Settings.SQL.DuckDBDir}).Install(ctx, &quiet); err != nil {
+			i.Env.Warn(fmt.Sprintf("SQL works after 'korvet duckdb install': %v", err))
 		}
 	}
-	if i.kind == setup.Cluster { // This may be none of its machines.
+	if i.Kind == setup.Cluster { // This may be none of its machines.
 		return
 	}
 
-	c := i.settings
+	c := i.Settings
 	if _, err := redisproc.System(io.Discard).Find(); err != nil {
-		i.env.Warn(err.Error() + ": install Redis 6.2 or later, or Valkey, before you start the broker")
+		i.Env.Warn(err.Error() + ": install Redis 6.2 or later, or Valkey, before you start the broker")
 	}
 	if redisproc.HasFiles(c.Redis.DataDir) {
-		i.env.Warn(c.Redis.DataDir + " has an installation's data, which the broker will use. Its users stay as they are, " +
+		i.Env.Warn(c.Redis.DataDir + " has an installation's data, which the broker will use. Its users stay as they are, " +
 			"and an earlier release's data needs 'korvet upgrade' with the earlier settings first")
 	}
 	i.warnIfTaken("broker.port", c.Broker.Host, c.Broker.Port)
@@ -131,14 +131,14 @@ func (i *installation) prepareMachine(ctx context.Context) {
 	i.warnIfTaken("postgres.port", c.Postgres.Host, c.Postgres.Port)
 }
 
-func (i *installation) warnIfTaken(setting, host string, port int) {
+func (i *Installation) warnIfTaken(setting, host string, port int) {
 	if port <= 0 {
 		return
 	}
 
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
-		i.env.Warn(fmt.Sprintf("free port %d, or change %s in %s: %v", port, setting, i.target.Path(setup.SettingsFile), err))
+		i.Env.Warn(fmt.Sprintf("free port %d, or change %s in %s: %v", port, setting, i.Target.Path(setup.SettingsFile), err))
 		return
 	}
 	_ = listener.Close() // nothing was written

@@ -3,6 +3,8 @@ package schemas
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -28,6 +30,28 @@ func (r Registry) Delete(ctx context.Context, subject string, version int, perma
 		return remove(sr.HardDelete)
 	}
 	return deleted, err
+}
+
+// DeleteVersions calls Delete for each number in turn, and returns the versions that were deleted.
+func (r Registry) DeleteVersions(ctx context.Context, subject string, numbers []int, permanent bool) ([]int, error) {
+	deleted := []int{}
+	for _, number := range numbers {
+		if slices.Contains(deleted, number) { // It was the latest.
+			continue
+		}
+
+		more, err := r.Delete(ctx, subject, number, permanent)
+		if IsSoftDeleted(err) {
+			err = errors.New("already deleted; --permanent also stops serving it by id")
+		}
+		if err != nil && len(deleted) > 0 {
+			return nil, fmt.Errorf("version %d, after deleting %v: %w", number, deleted, err)
+		} else if err != nil {
+			return nil, err
+		}
+		deleted = append(deleted, more...)
+	}
+	return deleted, nil
 }
 
 // IsSoftDeleted reports whether the subject or version was already deleted, but not permanently.

@@ -2,7 +2,6 @@ package schemascmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -171,7 +170,7 @@ unless --permanent is set.`,
 		}
 
 		f.connection.AnnounceAt(e, "registry", f.registry.Opened.String())
-		deleted, err := deleteVersions(ctx, r, subject, numbers, *permanent)
+		deleted, err := r.DeleteVersions(ctx, subject, numbers, *permanent)
 		if err != nil {
 			return fmt.Errorf("delete from subject %s: %w", subject, err)
 		}
@@ -199,25 +198,4 @@ func versionsToDelete(texts []string) (numbers []int, _ error) {
 
 	slices.Sort(numbers) // schemas.Latest comes first, since another deletion could change what it means.
 	return slices.Compact(numbers), nil
-}
-
-func deleteVersions(ctx context.Context, r schemas.Registry, subject string, numbers []int, permanent bool) ([]int, error) {
-	deleted := []int{}
-	for _, number := range numbers {
-		if slices.Contains(deleted, number) { // It was the latest.
-			continue
-		}
-
-		more, err := r.Delete(ctx, subject, number, permanent)
-		if schemas.IsSoftDeleted(err) {
-			err = errors.New("already deleted; --permanent also stops serving it by id")
-		}
-		if err != nil && len(deleted) > 0 {
-			return nil, fmt.Errorf("version %d, after deleting %v: %w", number, deleted, err)
-		} else if err != nil {
-			return nil, err
-		}
-		deleted = append(deleted, more...)
-	}
-	return deleted, nil
 }

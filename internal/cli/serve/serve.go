@@ -29,7 +29,7 @@ func Options(e *process.Env, sources config.Sources) (app.Options, error) {
 // Run runs a broker until it fails or ctx ends, which is not an error.
 func Run(ctx context.Context, o app.Options) error {
 	for {
-		err := RunOnce(ctx, o, func(*app.Broker) error { return nil })
+		err := runOnce(ctx, o, func(*app.Broker) error { return nil })
 		if !errors.Is(err, app.ErrRestart) {
 			return err
 		}
@@ -37,8 +37,8 @@ func Run(ctx context.Context, o app.Options) error {
 	}
 }
 
-// RunOnce calls onReady when the broker serves clients.
-func RunOnce(ctx context.Context, o app.Options, onReady func(*app.Broker) error) error {
+// runOnce calls onReady when the broker serves clients.
+func runOnce(ctx context.Context, o app.Options, onReady func(*app.Broker) error) error {
 	broker, err := app.Start(ctx, o)
 	if err != nil {
 		return UnlessStopped(ctx, err)

@@ -1,6 +1,7 @@
 package servercmd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -88,4 +89,16 @@ func checkFixed(use string, flags, fixed []string) error {
 		}
 	}
 	return nil
+}
+
+// serveEphemeral reads a settings file only if one is named.
+func serveEphemeral(ctx context.Context, e *process.Env, file string) error {
+	fixed := []string{"--korvet.broker.enabled=true"} // a worker alone would use the Redis on localhost
+	if err := checkFixed("server --ephemeral", e.Settings, fixed); err != nil {
+		return usage.Error(err)
+	}
+
+	sources := settings.Sources(e, file, slices.Concat(e.Settings, fixed))
+	sources.NoFile = file == ""
+	return serve.Ephemeral(ctx, e, sources)
 }

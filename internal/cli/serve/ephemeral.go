@@ -2,10 +2,16 @@ package serve
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
 	"net"
+	"path/filepath"
 	"strconv"
 
 	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/cli/process"
+	"github.com/korvet-io/korvet/internal/cli/tempdir"
 	"github.com/korvet-io/korvet/internal/config"
 )
 
@@ -20,7 +26,27 @@ type Addresses struct {
 	Postgres         string `json:"postgres,omitempty"`
 }
 
-func AddressesOf(broker *app.Broker, c *config.Config) Addresses {
+// Ephemeral runs a broker whose Redis and tables end with it, and prints its Addresses when it is ready.
+func Ephemeral(ctx context.Context, e *process.Env, sources config.Sources) (err error) {
+	dir, err := tempdir.New(e)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Remove()) }()
+
+	sources.Ephemeral = dir.Path
+	o, err := Options(e, sources)
+	if err != nil {
+		return err
+	}
+	o.LockDir = filepath.Join(dir.Path, "locks")
+
+	return runOnce(ctx, o, func(broker *app.Broker) error {
+		return json.NewEncoder(e.RawOut).Encode(addressesOf(broker, o.Config))
+	})
+}
+
+func addressesOf(broker *app.Broker, c *config.Config) Addresses {
 	_, portText, _ := net.SplitHostPort(broker.KafkaAddr()) // the listener has made it
 	port, _ := strconv.Atoi(portText)
 	port = cmp.Or(c.Broker.AdvertisedPort, port)

@@ -39,8 +39,8 @@ func useCommonParsers(cmd *cobra.Command) {
 	}
 }
 
-// takesPath reports whether a flag's help calls its value a file or directory. A connection.CommandConfigFlag is found by its type,
-// so it cannot be wrapped, and reads its path itself.
+// takesPath reports whether a flag's help calls its value a file or directory. A connection.CommandConfigFlag is
+// found by its type, so it cannot be wrapped, and reads its path itself.
 func takesPath(f *pflag.Flag) bool {
 	_, readsItself := f.Value.(connection.CommandConfigFlag)
 	name, _ := pflag.UnquoteUsage(f)

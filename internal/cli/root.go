@@ -1,5 +1,9 @@
-// Package cli implements the korvet command: subcommands, their flags and their output. The operations themselves are
-// in internal/admin and internal/app.
+// Package cli is the root of the korvet command. It joins the commands, applies the rules that hold for all flags, and
+// turns an error into advice and an exit code.
+//
+// Each family of commands has a package below it whose name ends in cmd, with its flags and its output. Those packages
+// do not import each other. What they share is in the other packages below cli, and most operations are in
+// internal/admin.
 package cli
 
 import (
@@ -142,17 +146,46 @@ func newRoot(e *process.Env) *cobra.Command {
 	root.SetOut(e.RawOut)
 	root.SetErr(e.Err)
 	root.SetFlagErrorFunc(flagError)
-	topics := topicscmd.New(e)
-	topics.AddCommand(producecmd.New(e), consumecmd.New(e)) // rpk has them here
-	root.AddCommand(servercmd.New(e), servercmd.NewWorker(e), democmd.New(e), configcmd.New(e), topics, groupscmd.New(e), aclscmd.New(e),
-		userscmd.New(e), migratecmd.New(e), rediscmd.New(e), clustercmd.New(e), tablescmd.New(e), recovercmd.New(e), upgradecmd.New(e),
-		backupcmd.New(e), newVersion(e), servercmd.NewHealthcheck(e))
-	root.AddCommand(producecmd.New(e), consumecmd.New(e), sqlcmd.New(e), duckdbcmd.New(e), schemascmd.New(e), doctorcmd.New(e), profilecmd.New(e))
-	root.AddCommand(consumecmd.NewGet(e), initcmd.New(e), certificatescmd.New(e))
+	addCommands(root, e)
 	root.SetVersionTemplate(version.Line())
 	useCommonParsers(root)
 	completion.Add(e, root)
 	return root
+}
+
+func addCommands(root *cobra.Command, e *process.Env) {
+	topics := topicscmd.New(e)
+	topics.AddCommand(producecmd.New(e), consumecmd.New(e)) // rpk has them here
+
+	root.AddCommand(
+		aclscmd.New(e),
+		backupcmd.New(e),
+		certificatescmd.New(e),
+		clustercmd.New(e),
+		configcmd.New(e),
+		consumecmd.New(e),
+		consumecmd.NewGet(e),
+		democmd.New(e),
+		doctorcmd.New(e),
+		duckdbcmd.New(e),
+		groupscmd.New(e),
+		initcmd.New(e),
+		migratecmd.New(e),
+		producecmd.New(e),
+		profilecmd.New(e),
+		recovercmd.New(e),
+		rediscmd.New(e),
+		schemascmd.New(e),
+		servercmd.New(e),
+		servercmd.NewHealthcheck(e),
+		servercmd.NewWorker(e),
+		sqlcmd.New(e),
+		tablescmd.New(e),
+		topics,
+		upgradecmd.New(e),
+		userscmd.New(e),
+		newVersion(e),
+	)
 }
 
 // flagError reports a mistyped subcommand instead of the flag after it, which is unknown only for that reason.

@@ -54,6 +54,7 @@ func HasTable(settings []Setting) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool { return s.Name == tieringSetting && s.Value == "true" })
 }
 
+// NoTableAdvice says how to give a topic a table. kind is a value of --table.
 func NoTableAdvice(topic, kind string) string {
 	return fmt.Sprintf("topic %s has no table: give it one with 'korvet topics alter %[1]s --table %s'", topic, kind)
 }

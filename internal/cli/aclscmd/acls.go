@@ -1,3 +1,4 @@
+// Package aclscmd implements korvet acls, which adds, removes and lists access control rules.
 package aclscmd
 
 import (
@@ -31,6 +32,7 @@ type aclsFlags struct {
 // aclJob is a validated command. It returns the ACLs that it listed or changed.
 type aclJob func(context.Context, kmsg.Requestor) ([]acl.Binding, error)
 
+// New returns korvet acls.
 func New(e *process.Env) *cobra.Command {
 	var f aclsFlags
 	cmd := &cobra.Command{

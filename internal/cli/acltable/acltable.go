@@ -1,3 +1,4 @@
+// Package acltable prints ACLs as a table, and gives them their form in JSON.
 package acltable
 
 import (
@@ -9,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
+// Row is an ACL in a command's JSON output.
 type Row struct {
 	ResourceType string `json:"resource_type"`
 	PatternType  string `json:"pattern_type"`
@@ -19,6 +21,7 @@ type Row struct {
 	Permission   string `json:"permission"`
 }
 
+// Rows returns a list that is never nil.
 func Rows(bindings []acl.Binding) []Row {
 	rows := make([]Row, len(bindings))
 	for i, b := range bindings {
@@ -28,6 +31,7 @@ func Rows(bindings []acl.Binding) []Row {
 	return rows
 }
 
+// Print writes a table with a heading.
 func Print(out io.Writer, bindings []acl.Binding) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "RESOURCE\tPATTERN\tNAME\tPRINCIPAL\tHOST\tOPERATION\tPERMISSION")

@@ -1,3 +1,4 @@
+// Package backupcmd implements korvet backup, which creates, lists, verifies and restores backups.
 package backupcmd
 
 import (
@@ -33,6 +34,7 @@ type backupFlags struct {
 	json, quiet bool
 }
 
+// New returns korvet backup.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "backup create|list|verify|restore",
@@ -169,5 +171,6 @@ func (f *backupFlags) create(ctx context.Context, e *process.Env, o backup.Creat
 }
 
 func backupContent(s repository.Summary) string {
-	return fmt.Sprintf("Redis and %s, %s in %s", output.Count(s.Tables, "table"), output.Size(s.Bytes), output.Count(s.Files, "file"))
+	return fmt.Sprintf("Redis and %s, %s in %s", output.Count(s.Tables, "table"), output.Size(s.Bytes),
+		output.Count(s.Files, "file"))
 }

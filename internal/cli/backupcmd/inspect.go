@@ -56,7 +56,8 @@ func (f *backupFlags) list(ctx context.Context, e *process.Env) error {
 	w := tabwriter.NewWriter(e.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "ID\tTIME\tCLUSTER\tSTORAGE FORMAT\tTABLES\tFILES\tSIZE")
 	for _, b := range backups {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%s\n", escape.Line(b.ID), output.Time(b.Time.UnixMilli()), escape.Line(b.ClusterID),
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%s\n", escape.Line(b.ID), output.Time(b.Time.UnixMilli()),
+			escape.Line(b.ClusterID),
 			b.StorageFormat, b.Tables, b.Files, output.Size(b.Bytes))
 	}
 	return errors.Join(w.Flush(), unreadable)

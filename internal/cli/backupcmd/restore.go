@@ -135,7 +135,8 @@ func changedSettings(original map[string]string, present *config.Values) (change
 }
 
 func (f *restoreFlags) printRestored(e *process.Env, c *config.Config, r *direct.Restored, lacksSettings bool) {
-	fmt.Fprintf(e.Out, "Restored the state of %s to %s: %s.\n", output.Time(r.Time.UnixMilli()), r.DataDir, backupContent(r.Summary))
+	fmt.Fprintf(e.Out, "Restored the state of %s to %s: %s.\n", output.Time(r.Time.UnixMilli()), r.DataDir,
+		backupContent(r.Summary))
 	if r.Store != "" {
 		fmt.Fprintf(e.Out, "The tables are in %s.\n", r.Store)
 	}

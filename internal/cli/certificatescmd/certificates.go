@@ -1,3 +1,4 @@
+// Package certificatescmd implements korvet certificates, which renews those that korvet init has created.
 package certificatescmd
 
 import (
@@ -16,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/setup"
 )
 
+// New returns korvet certificates.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "certificates renew",

@@ -1,3 +1,4 @@
+// Package clustercmd implements korvet cluster, which shows a cluster, elects a primary and acknowledges losses.
 package clustercmd
 
 import (
@@ -35,6 +36,7 @@ type clusterFlags struct {
 	timeout          time.Duration
 }
 
+// New returns korvet cluster.
 func New(e *process.Env) *cobra.Command {
 	var f clusterFlags
 	info := &cobra.Command{
@@ -68,7 +70,8 @@ Exit code 1: something could not be read; the rest is still shown.` + eitherway.
 
 func (f *clusterFlags) run(ctx context.Context, e *process.Env) error {
 	info, err := eitherway.Work[*clusterinfo.Info]{
-		Ask: eitherway.AskFor[*clusterinfo.Info](reportwire.Cluster), Timeout: f.timeout, Settings: &f.settings, Broker: &f.broker,
+		Settings: &f.settings, Broker: &f.broker, Timeout: f.timeout,
+		Ask:    eitherway.AskFor[*clusterinfo.Info](reportwire.Cluster),
 		Direct: func(c *config.Config) (*clusterinfo.Info, error) { return direct.ClusterInfo(ctx, c, f.timeout) },
 	}.Run(ctx, e)
 

@@ -1,3 +1,4 @@
+// Package cmdline has the kinds of subcommands, flags and values that several commands accept.
 package cmdline
 
 import (
@@ -18,6 +19,7 @@ type Action struct {
 	Names                     *[]string // receives the arguments; nil: the parent checks them
 }
 
+// AddTo adds the subcommand to a parent whose flags are defined, and returns it.
 func (a Action) AddTo(parent *cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: a.Use, Short: a.Short, Long: a.Long, Example: a.Example, Aliases: a.Aliases, RunE: parent.RunE,

@@ -6,18 +6,20 @@ import (
 	"strings"
 )
 
-// singleValues warns of names that take one value and get different ones. It prints no value, which may be a secret.
-type singleValues struct {
+// SingleValues warns of names that take one value and get different ones. It prints no value, which may be a secret.
+type SingleValues struct {
 	warn   func(string)
 	last   map[string]string
 	warned []string
 }
 
-func NewSingleValues(warn func(string)) *singleValues {
-	return &singleValues{warn: warn, last: map[string]string{}}
+// NewSingleValues returns a SingleValues that has seen no name.
+func NewSingleValues(warn func(string)) *SingleValues {
+	return &SingleValues{warn: warn, last: map[string]string{}}
 }
 
-func (s *singleValues) Add(name, value string) {
+// Add notes a value. It warns once for each name.
+func (s *SingleValues) Add(name, value string) {
 	previous, isRepeated := s.last[name]
 	s.last[name] = value
 	if !isRepeated || previous == value || slices.Contains(s.warned, name) {

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
+// ExpandTabs replaces \t, because a tab is hard to type in a shell.
 func ExpandTabs(text string) string { return strings.ReplaceAll(text, `\t`, "\t") }
 
 // ParseDatetime reads --to-datetime and --from-time.
@@ -38,6 +39,7 @@ func ParseSchemaVersion(flag, text string) (int, error) {
 	return int(version), nil
 }
 
+// Codecs has the values of --compression.
 var Codecs = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),

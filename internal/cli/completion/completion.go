@@ -1,3 +1,4 @@
+// Package completion lets a shell complete the names of topics, groups, subjects and profiles.
 package completion
 
 import (

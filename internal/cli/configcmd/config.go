@@ -1,3 +1,4 @@
+// Package configcmd implements korvet config, which prints the effective settings.
 package configcmd
 
 import (
@@ -14,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/datadir"
 )
 
+// New returns korvet config.
 func New(e *process.Env) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{

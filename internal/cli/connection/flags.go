@@ -1,3 +1,5 @@
+// Package connection turns a command's flags, variables and profile into clients of a broker's Kafka and HTTP ports. It
+// checks that an address which the user has not named belongs to the same cluster as those that the user has.
 package connection
 
 import (
@@ -34,7 +36,7 @@ type Flags struct {
 	prefix        string                     // of the flags' names
 	values        [len(securityFlags)]string // by index of securityFlags
 
-	// The rest is set by resolve.
+	// The rest is set by Resolve.
 	Properties clientconfig.Properties // of --command-config or the profile, with the flags applied
 	Protocol   clientconfig.Protocol
 	Named      bool  // a flag, the environment, the file or the profile names the brokers
@@ -47,6 +49,7 @@ type Flags struct {
 	ignoredProfile string            // the current one, if it is for other brokers
 }
 
+// DefaultBootstrap is the broker of a command that names none.
 const DefaultBootstrap = "localhost:9092"
 
 // securityFlags each override one property of --command-config. Secrets come from files, because other users can see a
@@ -71,6 +74,7 @@ var securityFlags = [...]struct {
 		"`name`: SCRAM-SHA-256 (the default), SCRAM-SHA-512, PLAIN, OAUTHBEARER, GSSAPI or AWS_MSK_IAM", nil},
 }
 
+// Define adds --bootstrap-server and the flags of DefineSecurity. ResolveAll completes them before the command runs.
 func (f *Flags) Define(flags *pflag.FlagSet) {
 	flags.StringVarP(&f.Bootstrap, "bootstrap-server", "b", DefaultBootstrap,
 		"comma-separated `host:port` list of brokers; overrides $"+config.BootstrapVariable+" and the profile")
@@ -80,10 +84,13 @@ func (f *Flags) Define(flags *pflag.FlagSet) {
 // CommandConfigFlag is the value of --command-config. It leads from a command to its Flags.
 type CommandConfigFlag struct{ *Flags }
 
+// String implements pflag.Value.
 func (v CommandConfigFlag) String() string { return v.commandConfig }
 
+// Type implements pflag.Value.
 func (v CommandConfigFlag) Type() string { return "string" }
 
+// Set implements pflag.Value.
 func (v CommandConfigFlag) Set(text string) (err error) {
 	v.commandConfig, err = location.Path(text)
 	return err
@@ -263,6 +270,7 @@ func (f *Flags) applySecurityFlags(tlsGiven bool) (err error) {
 	return nil
 }
 
+// SecurityFlagNames returns the names of the flags that each override one TLS or SASL property.
 func SecurityFlagNames() (names []string) {
 	for _, flag := range securityFlags {
 		names = append(names, flag.name)

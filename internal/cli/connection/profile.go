@@ -74,6 +74,7 @@ func (f *Flags) variable(e *process.Env, name string) string {
 // Announce prints on standard error which cluster a destructive command acts on.
 func (f *Flags) Announce(e *process.Env) { f.AnnounceAt(e, "cluster", f.Bootstrap) }
 
+// AnnounceAt is Announce for another address of the cluster, such as its registry's.
 func (f *Flags) AnnounceAt(e *process.Env, kind, address string) {
 	switch {
 	case f.Invalid != nil:

@@ -33,9 +33,10 @@ type RegistryFlag struct {
 	// ForRecords means that the command only looks up the schemas of records. Several clusters may share a registry for
 	// that.
 	ForRecords bool
-	Opened     *url.URL // set by open
+	Opened     *url.URL // set by Open
 }
 
+// Define adds --schema-registry.
 func (f *RegistryFlag) Define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Address, "schema-registry", "",
 		"`URL` of a broker's HTTP port; overrides $"+config.RegistryVariable+" (default: the broker is asked)")
@@ -102,6 +103,7 @@ func warnOnce(e *process.Env, check func(*http.Request) error) func(*http.Reques
 	}
 }
 
+// URL returns the registry's address without asking a broker. See Flags.HTTPAddress.
 func (f *RegistryFlag) URL(e *process.Env, c *Flags) (*url.URL, error) {
 	return c.HTTPAddress(e, "--schema-registry", f.Address)
 }

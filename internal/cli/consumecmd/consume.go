@@ -1,3 +1,4 @@
+// Package consumecmd implements korvet consume and korvet get, which print records in the same formats.
 package consumecmd
 
 import (
@@ -41,6 +42,7 @@ type consumeFlags struct {
 	formatter *kgo.RecordFormatter
 }
 
+// New returns korvet consume.
 func New(e *process.Env) *cobra.Command {
 	var f consumeFlags
 	cmd := &cobra.Command{
@@ -83,7 +85,8 @@ func (f *consumeFlags) define(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.consumer.Share, "share", false, "--group is a share group; each printed record is accepted")
 	flags.Int32SliceVarP(&f.consumer.Query.Partitions, "partition", "p", nil,
 		"comma-separated partition `numbers` (default all)")
-	flags.BoolVar(&f.consumer.Query.Uncommitted, "read-uncommitted", false, "include records of open and aborted transactions")
+	flags.BoolVar(&f.consumer.Query.Uncommitted, "read-uncommitted", false,
+		"include records of open and aborted transactions")
 	flags.StringVarP(&f.separator, "key-separator", "K", "",
 		"print the key and this `text` before each value; \\t is a tab")
 	flags.BoolVar(&f.json, "json", false,

@@ -30,6 +30,7 @@ type getFlags struct {
 	timeout                              time.Duration
 }
 
+// NewGet returns korvet get.
 func NewGet(e *process.Env) *cobra.Command {
 	var f getFlags
 	cmd := &cobra.Command{
@@ -172,7 +173,9 @@ func (f *getFlags) print(e *process.Env, key string, latest *messages.Latest, ou
 }
 
 // decodedJSON returns nil for a key or value that must be printed as it is.
-func decodedJSON(e *process.Env, key string, part schema.Part, decoded *messages.DecodedText) (_ json.RawMessage, schemaID string) {
+func decodedJSON(
+	e *process.Env, key string, part schema.Part, decoded *messages.DecodedText,
+) (_ json.RawMessage, schemaID string) {
 	if decoded == nil {
 		return nil, ""
 	}

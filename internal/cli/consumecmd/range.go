@@ -54,6 +54,7 @@ func (f *consumeFlags) badOffset() error {
 }
 
 func (f *consumeFlags) parseStart(word string) error {
+	c := &f.consumer
 	at := kgo.NewOffset()
 	switch n, err := units.ParseInt(word, 64); {
 	case f.fromTime != "":
@@ -61,19 +62,19 @@ func (f *consumeFlags) parseStart(word string) error {
 		if err != nil {
 			return fmt.Errorf("--from-time: %w", err)
 		}
-		f.consumer.Query.From, f.consumer.GroupStart = messages.AtTime(ms), at.AfterMilli(ms)
-		f.consumer.StartsAtTime = true
+		c.Query.From, c.GroupStart = messages.AtTime(ms), at.AfterMilli(ms)
+		c.StartsAtTime = true
 	case f.onlyNew(), isEnd(word):
-		f.consumer.Query.From, f.consumer.GroupStart = messages.BeforeEnd(0), at.AtEnd()
+		c.Query.From, c.GroupStart = messages.BeforeEnd(0), at.AtEnd()
 	case word == "", word == "start", word == "earliest", word == "oldest", word == "beginning":
 		f.consumer.GroupStart = at.AtStart()
 	case err != nil:
 		return f.badOffset()
 	case n < 0:
-		f.consumer.Last = -max(n, -math.MaxInt64)
-		f.consumer.Query.From, f.consumer.GroupStart = messages.BeforeEnd(f.consumer.Last), at.AtEnd() // A group counts back from there.
+		c.Last = -max(n, -math.MaxInt64)
+		c.Query.From, c.GroupStart = messages.BeforeEnd(c.Last), at.AtEnd() // A group counts back from there.
 	default:
-		f.consumer.Query.From, f.consumer.GroupStart = messages.AtOffset(n), at.At(n)
+		c.Query.From, c.GroupStart = messages.AtOffset(n), at.At(n)
 	}
 	return nil
 }

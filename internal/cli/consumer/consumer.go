@@ -1,3 +1,4 @@
+// Package consumer reads the records that korvet consume prints: alone, in a consumer group or in a share group.
 package consumer
 
 import (

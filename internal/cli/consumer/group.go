@@ -119,9 +119,7 @@ func (c *Consumer) checkTopics(ctx context.Context, client *kgo.Client) error {
 }
 
 // poll returns at most limit records, or any number for 0. Errors that the client recovers from become warnings.
-func (c *Consumer) poll(
-	ctx context.Context, client *kgo.Client, limit int64,
-) ([]*kgo.Record, error) {
+func (c *Consumer) poll(ctx context.Context, client *kgo.Client, limit int64) ([]*kgo.Record, error) {
 	pollCtx, cancel := context.WithTimeout(ctx, groupPollWait)
 	defer cancel()
 	fetches := client.PollRecords(pollCtx, int(limit))
@@ -153,9 +151,7 @@ func isRebalance(err error) bool {
 }
 
 // printAndCommit commits records only after they were written, and does so even if ctx has ended.
-func (c *Consumer) printAndCommit(
-	ctx context.Context, client *kgo.Client, records []*kgo.Record,
-) error {
+func (c *Consumer) printAndCommit(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
 	for _, r := range records {
 		if err := c.Out.Print(ctx, r); err != nil {
 			return err

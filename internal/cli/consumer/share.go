@@ -21,9 +21,7 @@ import (
 const maxShareRecords = 500
 
 // readShare prints records as a member of a share group, and accepts each after it was written.
-func (c *Consumer) readShare(
-	ctx context.Context, admin *kgo.Client,
-) error {
+func (c *Consumer) readShare(ctx context.Context, admin *kgo.Client) error {
 	if err := c.checkTopics(ctx, admin); err != nil {
 		return err
 	}

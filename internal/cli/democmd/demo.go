@@ -1,3 +1,4 @@
+// Package democmd defines the flags of korvet demo. Package launch runs the demo.
 package democmd
 
 import (
@@ -13,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 )
 
+// New returns korvet demo.
 func New(e *process.Env) *cobra.Command {
 	var f launch.Options
 	var machineSettings []string // given to the process of one machine

@@ -19,8 +19,8 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 )
 
-// checkInstallation chooses the way as eitherway.Work.run does. It differs in that every failure is a finding, and in that
-// the user may give both settings and a broker, since the client's connection is checked too.
+// checkInstallation chooses the way as eitherway.Work.Run does. It differs in that every failure is a finding, and
+// in that the user may give both settings and a broker, since the client's connection is checked too.
 func (f *doctorFlags) checkInstallation(ctx context.Context, e *process.Env) []doctor.Finding {
 	if f.broker.Named && !f.settings.Given(e) {
 		return f.askOrFallBack(ctx, e)

@@ -1,3 +1,4 @@
+// Package doctorcmd implements korvet doctor: it chooses where the checks run, and prints their findings.
 package doctorcmd
 
 import (
@@ -33,6 +34,7 @@ type doctorFlags struct {
 	timeout    time.Duration
 }
 
+// New returns korvet doctor.
 func New(e *process.Env) *cobra.Command {
 	var f doctorFlags
 	cmd := &cobra.Command{

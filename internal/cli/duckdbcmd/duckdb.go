@@ -1,3 +1,4 @@
+// Package duckdbcmd implements korvet duckdb, which installs or downloads DuckDB.
 package duckdbcmd
 
 import (
@@ -10,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/query/install"
 )
 
+// New returns korvet duckdb.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "duckdb install|download",
@@ -36,7 +38,8 @@ The folder is korvet/duckdb in your data directory. For root it is ` + install.S
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.Install(cmd.Context(), e) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.Dir, "dir", "", "install into this `directory` (default: $"+duckdbinstall.DirVariable+", or see above)")
+	flags.StringVar(&f.Dir, "dir", "",
+		"install into this `directory` (default: $"+duckdbinstall.DirVariable+", or see above)")
 	flags.StringVar(&f.From, "from", "", "use the files that 'korvet duckdb download' has put into this `directory`")
 	defineIndex(&f, flags)
 	return cmd

@@ -1,3 +1,4 @@
+// Package duckdbinstall installs DuckDB for a command, with the user's variables and a status line.
 package duckdbinstall
 
 import (
@@ -16,26 +17,28 @@ import (
 // DirVariable is the variable of the setting korvet.sql.duckdb-dir.
 const DirVariable = "KORVET_SQL_DUCKDB_DIR"
 
+// Options have the values of --dir, --index-url and --from. The zero value selects the defaults.
 type Options struct{ Dir, Index, From string }
 
-func (f Options) Resolve(e *process.Env, progress func(string)) install.Options {
-	source := install.Online(cmp.Or(f.Index, e.Variable("PIP_INDEX_URL"), e.Variable("UV_DEFAULT_INDEX")))
-	if f.From != "" {
-		source = install.Source{Folder: f.From}
+// Resolve fills in what the options leave open from the user's variables and the defaults.
+func (o Options) Resolve(e *process.Env, progress func(string)) install.Options {
+	source := install.Online(cmp.Or(o.Index, e.Variable("PIP_INDEX_URL"), e.Variable("UV_DEFAULT_INDEX")))
+	if o.From != "" {
+		source = install.Source{Folder: o.From}
 	}
-	dir := cmp.Or(f.Dir, e.Variable(DirVariable), install.DefaultDir())
+	dir := cmp.Or(o.Dir, e.Variable(DirVariable), install.DefaultDir())
 	return install.Options{Dir: dir, Source: source, Progress: progress}
 }
 
-func (f Options) Install(ctx context.Context, e *process.Env) error {
-	if f.From != "" && f.Index != "" {
+// Install installs or repairs DuckDB, and prints where it is.
+func (o Options) Install(ctx context.Context, e *process.Env) error {
+	if o.From != "" && o.Index != "" {
 		return usage.Errorf("give --from or --index-url, not both")
 	}
 
 	status := progress.Start(e, "looking for DuckDB")
 	defer status.Stop()
-	o := f.Resolve(e, status.Set)
-	installed, changed, err := install.Install(ctx, o)
+	installed, changed, err := install.Install(ctx, o.Resolve(e, status.Set))
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return errors.New("interrupted: nothing was installed")
@@ -49,21 +52,22 @@ func (f Options) Install(ctx context.Context, e *process.Env) error {
 		fmt.Fprintf(e.Out, "DuckDB %s is already installed as %s\n", install.Version, installed.Program)
 	}
 
-	if usual, _ := install.Find(e.Variable(DirVariable)); f.Dir != "" && usual != installed {
+	if usual, _ := install.Find(e.Variable(DirVariable)); o.Dir != "" && usual != installed {
 		fmt.Fprintf(e.Out, "Name the directory in korvet.sql.duckdb-dir for a broker, and in %s for 'korvet sql'.\n",
 			DirVariable)
 	}
 	return nil
 }
 
-func (f Options) Download(ctx context.Context, e *process.Env, system string) error {
+// Download saves the files for a system such as linux/amd64 in Dir, and prints how to install them.
+func (o Options) Download(ctx context.Context, e *process.Env, system string) error {
 	status := progress.Start(e, "looking for DuckDB")
 	defer status.Stop()
-	if err := install.Download(ctx, f.Resolve(e, status.Set), system); err != nil {
+	if err := install.Download(ctx, o.Resolve(e, status.Set), system); err != nil {
 		return fmt.Errorf("download DuckDB: %w", err)
 	}
 
 	fmt.Fprintf(e.Out, "Copy the directory to the %s machine, and run there: korvet duckdb install --from %s\n",
-		system, shellword.Quote(f.Dir))
+		system, shellword.Quote(o.Dir))
 	return nil
 }

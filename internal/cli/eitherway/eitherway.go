@@ -1,3 +1,5 @@
+// Package eitherway chooses whether a command asks a broker, or uses Redis and the store with a broker's settings. See
+// docs/adr/asking-a-broker.md.
 package eitherway
 
 import (
@@ -20,20 +22,21 @@ import (
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
+// Help is the paragraph that explains the choice in a command's help.
 const Help = `
 
 It asks the broker that -b, a variable or a profile names. With a broker's settings instead, such as --config, it uses
 Redis and the store directly, and no broker has to be running.`
 
-// Work is the work of a command that can ask a broker, or use a broker's settings.
+// Work is what a command does if it can ask a broker, or use a broker's settings.
 type Work[T any] struct {
 	Settings  *settings.Flags
 	Broker    *connection.Flags
-	Timeout   time.Duration // of ask, including the connection; 0 means none
+	Timeout   time.Duration // of Ask, including the connection; 0 means none
 	NeedsTier bool
 	Changes   bool // settings of another cluster than the named one are an error, not a warning
 
-	// ask must change nothing before the broker has accepted a first request, because direct may follow a refusal.
+	// Ask must change nothing before the broker has accepted a first request, because Direct may follow a refusal.
 	Ask    func(context.Context, *kgo.Client) (T, error)
 	Direct func(*config.Config) (T, error)
 }
@@ -165,7 +168,7 @@ func Refuses(err error) bool {
 // patientClient lets a client wait for as long as a broker works on a request of package reportwire.
 func patientClient() kgo.Opt { return kgo.RequestTimeoutOverhead(reportwire.Timeout + time.Second) }
 
-// AskFor returns the ask of a report.
+// AskFor returns the Ask of a report.
 func AskFor[T any](name string) func(context.Context, *kgo.Client) (T, error) {
 	return func(ctx context.Context, client *kgo.Client) (result T, _ error) {
 		err := kafkaadmin.ReadReport(ctx, client, name, &result)

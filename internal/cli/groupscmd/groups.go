@@ -1,3 +1,4 @@
+// Package groupscmd implements korvet groups, with the flags and columns of kafka-consumer-groups.
 package groupscmd
 
 import (
@@ -48,6 +49,7 @@ type resetFlags struct {
 var resetStrategies = []string{"to-earliest", "to-latest", "to-current", "to-offset", "to-datetime", "by-duration",
 	"shift-by", "from-file"}
 
+// New returns korvet groups.
 func New(e *process.Env) *cobra.Command {
 	var f groupsFlags
 	cmd := &cobra.Command{

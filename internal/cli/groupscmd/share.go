@@ -12,8 +12,8 @@ func shareRows(g groups.Description) [][]string {
 	}
 	for _, o := range g.Offsets {
 		rows = append(rows, []string{
-			g.Group, o.Topic, output.Number(&o.Partition), output.Number(o.Committed), output.Number(o.LogEnd), output.Number(o.Lag),
-			output.Number(o.InFlight), output.Number(o.Redeliveries),
+			g.Group, o.Topic, output.Number(&o.Partition), output.Number(o.Committed), output.Number(o.LogEnd),
+			output.Number(o.Lag), output.Number(o.InFlight), output.Number(o.Redeliveries),
 		})
 	}
 	return rows

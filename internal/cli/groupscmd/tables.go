@@ -67,8 +67,8 @@ func (p printer) offsetRows(g groups.Description) [][]string {
 	head[0] = "GROUP"
 	rows := [][]string{head}
 	for _, o := range g.Offsets {
-		rows = append(rows, row(o.Topic, output.Number(&o.Partition), output.Number(o.LeaderEpoch), output.Number(o.Committed),
-			output.Number(o.LogEnd), output.Number(o.Lag),
+		rows = append(rows, row(o.Topic, output.Number(&o.Partition), output.Number(o.LeaderEpoch),
+			output.Number(o.Committed), output.Number(o.LogEnd), output.Number(o.Lag),
 			output.OrDash(o.ConsumerID), output.OrDash(o.Host), output.OrDash(o.ClientID)))
 	}
 	for _, m := range g.Members {

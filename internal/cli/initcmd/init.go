@@ -1,3 +1,4 @@
+// Package initcmd has the flags, the questions and the summary of korvet init. Package provision does the work.
 package initcmd
 
 import (
@@ -27,6 +28,7 @@ command asks for what the flags leave open.
 Run by root where the package is installed, it sets up the service in /etc/korvet. A setting that is given as a flag,
 such as --korvet.http.port=8081, goes into the file, and a secret into a file of its own.`
 
+// New returns korvet init.
 func New(e *process.Env) *cobra.Command {
 	var f initFlags
 	cmd := &cobra.Command{

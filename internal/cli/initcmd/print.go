@@ -141,7 +141,8 @@ func (p printer) connectionFlags() string {
 			trust = " --tls-ca-file " + shellword.Quote(p.Target.Path(p.Plan.TrustFile))
 		}
 		return fmt.Sprintf(" -b %s%s --sasl-username %s --sasl-password-file %s",
-			shellword.Quote(p.Profile.Bootstrap()), trust, setup.AdminUser, shellword.Quote(p.Target.Path(setup.PasswordFile)))
+			shellword.Quote(p.Profile.Bootstrap()), trust, setup.AdminUser,
+			shellword.Quote(p.Target.Path(setup.PasswordFile)))
 	}
 
 	address := net.JoinHostPort(broker.AdvertisedHost, strconv.Itoa(broker.Port))

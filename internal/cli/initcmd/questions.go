@@ -106,7 +106,8 @@ func (f *initFlags) askRetention(q *prompt.Questions, o *setup.Options) (err err
 	case f.rows == "" && (!o.HasTables() || o.Records == setup.Forever):
 		return nil
 	case f.rows == "":
-		q.Explain(fmt.Sprintf("Topics keep records %s. Their tables can keep them longer, such as 365d or forever.", o.Records))
+		q.Explain(fmt.Sprintf("Topics keep records %s. Their tables can keep them longer, such as 365d or forever.",
+			o.Records))
 	}
 
 	return q.Settle("--keep-rows", f.rows, "How long should tables keep rows?", o.Records.Setting(),

@@ -77,7 +77,8 @@ func (l *fileLoad) checkAgainst(ctx context.Context, d destination) (checkTally,
 		if s.isStream() && !l.DryRun {
 			continue
 		}
-		err := interruptibly(ctx, func() error { return l.readWatched(ctx, s, !l.Force, func() string { return "checking" }, each) })
+		doing := func() string { return "checking" }
+		err := interruptibly(ctx, func() error { return l.readWatched(ctx, s, !l.Force, doing, each) })
 		if err != nil {
 			return checkTally{}, err
 		}

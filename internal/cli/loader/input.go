@@ -26,15 +26,15 @@ type Input struct {
 	Partition              int32
 	Tombstones             bool
 	CSV                    rows.CSV
+	HasKey, HasPartition   bool               // Key and Partition are given
+	Headers                []kgo.RecordHeader // added to every record
 
-	HasKey, HasPartition bool
-	Headers              []kgo.RecordHeader
-	encoders             messages.Encoders
-	rowKey               *rows.Key       // nil without --key-field
-	topicLimit           func() int      // returns max.message.bytes; may be nil
-	checksColumns        bool            // a value that cannot fill the table still needs a warning
-	warn                 func(string)    // may be nil
-	warned               map[string]bool // the kinds of warnings given, after their prefixes
+	encoders      messages.Encoders
+	rowKey        *rows.Key       // nil without --key-field
+	topicLimit    func() int      // returns max.message.bytes; may be nil
+	checksColumns bool            // a value that cannot fill the table still needs a warning
+	warn          func(string)    // may be nil
+	warned        map[string]bool // the kinds of warnings given, after their prefixes
 
 	// These belong to the input that is being read.
 	prefix     string               // of warnings

@@ -43,7 +43,8 @@ func (i *Input) checkSize(bytes int) error {
 	if bytes <= limit {
 		return nil
 	}
-	return fmt.Errorf("the record is longer than %s: split it, or raise the topic's max.message.bytes", output.Size(int64(limit)))
+	return fmt.Errorf("the record is longer than %s: split it, or raise the topic's max.message.bytes",
+		output.Size(int64(limit)))
 }
 
 // sizeOptions raise kgo's limits to the topic's.

@@ -1,3 +1,5 @@
+// Package loader reads the input of korvet produce, checks it against its topic, and sends it so that a failed run can
+// be resumed. See docs/adr/loading-files.md.
 package loader
 
 import (
@@ -17,15 +19,18 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/usage"
 )
 
+// Options have the values of the flags of korvet produce, which the caller has checked.
 type Options struct {
-	Broker              connection.Flags
-	Input               Input
-	Schemas             Schemas
-	Files               []string
-	Compression, Resume string
-	DryRun, Force       bool
-	Timeout             time.Duration
+	Broker        connection.Flags
+	Input         Input
+	Schemas       Schemas
+	Files         []string // - is standard input
+	Compression   string   // a key of cmdline.Codecs
+	Resume        string   // the point that a failed run has printed
+	DryRun, Force bool
+	Timeout       time.Duration // for an acknowledgement; 0 means none
 
+	// OnColumns gets the columns of the topic's table after the check, before anything is sent. It may be nil.
 	OnColumns func([]tablecheck.Column)
 }
 
@@ -42,6 +47,8 @@ type Result struct {
 	Summary string `json:"-"`
 }
 
+// Load checks the files among the inputs, and then sends all inputs unless this is a dry run. It may be called once.
+// The result is nil if it fails before the check, and otherwise also says how far a failed run has come.
 func (o *Options) Load(ctx context.Context, e *process.Env, topic string) (*Result, error) {
 	o.Input.warn = e.Warn
 	start, err := resume.Load(o.Resume, topic)

@@ -41,7 +41,8 @@ func (rules recordRules) check(topic string, r *kgo.Record) error {
 	switch {
 	case rules.limit > 0 && messages.BatchBytes(r) > rules.limit:
 		return kafkaadmin.TopicError("produce to", topic, kerr.MessageTooLarge, fmt.Sprintf(
-			"the record has %d bytes, or %d with its batch, and the limit is %d", messages.Size(r), messages.BatchBytes(r), rules.limit))
+			"the record has %d bytes, or %d with its batch, and the limit is %d",
+			messages.Size(r), messages.BatchBytes(r), rules.limit))
 	case rules.needsKeys && r.Key == nil:
 		return errors.New("a compacted topic needs keys, from --key, --key-field or --key-separator")
 	case keepsPartition && rules.partitions > 0 && int(r.Partition) >= rules.partitions:

@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-// Schemas select the schemas with which korvet produce encodes JSON.
+// Schemas select those with which korvet produce encodes JSON.
 type Schemas struct {
 	Registry                              connection.RegistryFlag
 	Subject, KeySubject, Version, Message string

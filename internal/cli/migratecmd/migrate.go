@@ -1,3 +1,4 @@
+// Package migratecmd implements korvet migrate, which copies a topic or moves topics from another cluster.
 package migratecmd
 
 import (
@@ -38,6 +39,7 @@ type migrateFlags struct {
 	timeout                            time.Duration
 }
 
+// New returns korvet migrate.
 func New(e *process.Env) *cobra.Command {
 	var f migrateFlags
 	cmd := &cobra.Command{

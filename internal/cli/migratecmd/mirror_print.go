@@ -21,7 +21,8 @@ func behindText(behind int64, secondsLeft *int64) string {
 	case secondsLeft == nil:
 		return output.Count(int(behind), "offset") + " behind"
 	}
-	return fmt.Sprintf("%s behind, about %v left", output.Count(int(behind), "offset"), time.Duration(*secondsLeft)*time.Second)
+	return fmt.Sprintf("%s behind, about %v left", output.Count(int(behind), "offset"),
+		time.Duration(*secondsLeft)*time.Second)
 }
 
 func (p printer) mirrorProgress(n mirror.Progress) {
@@ -62,7 +63,8 @@ func (p printer) mirrorPlan(plan *mirror.Plan) error {
 			memory = "tiered"
 		}
 		rows = append(rows, []string{
-			t.Topic, string(t.State), strconv.Itoa(t.Partitions), output.Number(&t.Offsets), size, output.OrDash(t.Layout), memory,
+			t.Topic, string(t.State), strconv.Itoa(t.Partitions), output.Number(&t.Offsets), size,
+			output.OrDash(t.Layout), memory,
 		})
 		line := t.Topic + ":"
 		for _, name := range slices.Sorted(maps.Keys(t.Configs)) {

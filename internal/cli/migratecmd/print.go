@@ -61,8 +61,8 @@ func (p printer) plan(plan *topiccopy.Plan) error {
 		if s.Bytes < 0 { // not every broker reports sizes
 			bytes = nil
 		}
-		rows = append(rows, []string{output.Number(&s.Partition), output.Number(&s.Start), output.Number(&s.End), output.Number(&s.Records),
-			output.Number(bytes)})
+		rows = append(rows, []string{output.Number(&s.Partition), output.Number(&s.Start), output.Number(&s.End),
+			output.Number(&s.Records), output.Number(bytes)})
 	}
 	if err := p.table(rows); err != nil {
 		return err
@@ -107,8 +107,8 @@ func (p printer) status(s *topiccopy.Status) error {
 	behind := int64(0)
 	for _, one := range s.Copied {
 		behind += one.Behind
-		rows = append(rows, []string{output.Number(&one.Partition), output.Number(&one.From), output.Number(&one.Copied), output.Number(&one.End),
-			output.Number(&one.Behind)})
+		rows = append(rows, []string{output.Number(&one.Partition), output.Number(&one.From), output.Number(&one.Copied),
+			output.Number(&one.End), output.Number(&one.Behind)})
 	}
 	if err := p.table(rows); err != nil {
 		return err
@@ -157,7 +157,8 @@ func (p printer) cutover(r *topiccopy.CutoverResult, from, to string) error {
 			rows = append(rows, []string{g.Name, "-", "-", "-"})
 		}
 		for _, o := range g.Offsets {
-			rows = append(rows, []string{g.Name, output.Number(&o.Partition), output.Number(&o.Offset), output.Number(&o.Again)})
+			rows = append(rows, []string{g.Name, output.Number(&o.Partition), output.Number(&o.Offset),
+				output.Number(&o.Again)})
 		}
 	}
 	if len(rows) > 1 {

@@ -1,3 +1,4 @@
+// Package output formats what all commands print alike: JSON, warnings, counts, sizes and times.
 package output
 
 import (
@@ -9,8 +10,10 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/escape"
 )
 
+// Count formats a number with its noun, in the plural if that is needed.
 func Count(n int, noun string) string { return kafkaadmin.Count(n, noun) }
 
+// Number returns n as a table cell, or a dash if it is nil.
 func Number[T int32 | int64](n *T) string {
 	if n == nil {
 		return "-"
@@ -41,6 +44,7 @@ func Size(n int64) string {
 	return fmt.Sprintf("%.1f %cB", value, "KMGTP"[at])
 }
 
+// Time formats Unix milliseconds in UTC, and 0 as a dash.
 func Time(ms int64) string {
 	if ms == 0 {
 		return "-"

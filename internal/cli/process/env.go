@@ -1,3 +1,4 @@
+// Package process holds what a command gets from its process: variables, arguments and standard streams.
 package process
 
 import (
@@ -22,11 +23,12 @@ type Env struct {
 	Err      io.Writer
 
 	ServiceFile string                // the installed service's settings; empty: none
-	serviceVars int                   // how many variables at the end of vars are the service's
+	serviceVars int                   // how many variables at the end of Vars are the service's
 	Service     func() *setup.Service // finds the installed service, or returns nil
 	HTTPPort    string                // of a broker that cannot say where its HTTP port is
 }
 
+// Variable returns the value of an environment variable, or "" if it is not set.
 func (e *Env) Variable(name string) string {
 	for _, v := range e.Vars {
 		if value, ok := strings.CutPrefix(v, name+"="); ok {
@@ -36,9 +38,10 @@ func (e *Env) Variable(name string) string {
 	return ""
 }
 
+// OwnVars returns Vars without those that AddServiceVariables has added.
 func (e *Env) OwnVars() []string { return e.Vars[:len(e.Vars)-e.serviceVars] }
 
-// Profiles returns the user's profiles. Their place follows from e.vars only, so that tests can choose it.
+// Profiles returns the user's profiles. Their place follows from Vars only, so that tests can choose it.
 func (e *Env) Profiles() profiles.Store {
 	return profiles.Open(e.Variable("XDG_CONFIG_HOME"), e.Variable("HOME"))
 }

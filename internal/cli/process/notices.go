@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
+// Warn prints a warning on standard error.
 func (e *Env) Warn(message string) { output.Warning(e.Err, message) }
 
 // WarnAboutNames reports names of groups or transactional ids that are valid, but probably mistyped.
@@ -21,11 +22,12 @@ func (e *Env) WarnAboutNames(kind string, names ...string) {
 	}
 }
 
+// Announce prints on standard error what a destructive command acts on, without any password in the address.
 func (e *Env) Announce(kind, address string) {
 	fmt.Fprintf(e.Err, "korvet: acting on %s %s\n", kind, escape.Line(redact.Text(address)))
 }
 
-// AnnounceRedis is announce for a command that changes Redis directly.
+// AnnounceRedis is Announce for a command that changes Redis directly.
 func (e *Env) AnnounceRedis(r config.Redis) {
 	kind := "Redis"
 	if r.Peers.Enabled() {

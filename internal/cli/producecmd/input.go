@@ -20,7 +20,8 @@ func (f *produceFlags) defineInput(flags *pflag.FlagSet) {
 		"input `format`: lines, csv, documents (JSON objects, or an array of them), "+
 			"json (the output of consume --json) or raw (all input is one value)")
 	f.csv.define(flags)
-	flags.StringSliceVar(&in.KeyFields, "key-field", nil, "take each key from the CSV columns or JSON fields with these `names`")
+	flags.StringSliceVar(&in.KeyFields, "key-field", nil,
+		"take each key from the CSV columns or JSON fields with these `names`")
 	flags.StringVarP(&in.Key, "key", "k", "", "`key` of every record")
 	flags.StringVarP(&in.Separator, "key-separator", "K", "",
 		"split each line into key and value at the first `text`; \\t is a tab")

@@ -29,5 +29,5 @@ func printColumns(out io.Writer, columns []tablecheck.Column) {
 		}
 		fmt.Fprintf(w, "%.60s\t%s\t%s\n", escape.Line(c.Field), escape.Line(c.Name), escape.Line(c.Type))
 	}
-	_ = w.Flush() // Run reports a failure of standard output.
+	_ = w.Flush() // cli.Run reports a failure of standard output.
 }

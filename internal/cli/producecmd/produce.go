@@ -1,3 +1,4 @@
+// Package producecmd has the flags and the output of korvet produce. Package loader reads and sends the records.
 package producecmd
 
 import (
@@ -27,6 +28,7 @@ type produceFlags struct {
 	json    bool
 }
 
+// New returns korvet produce.
 func New(e *process.Env) *cobra.Command {
 	var f produceFlags
 	cmd := &cobra.Command{

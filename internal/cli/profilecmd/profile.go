@@ -1,3 +1,4 @@
+// Package profilecmd implements korvet profile, which saves and selects the ways to connect to clusters.
 package profilecmd
 
 import (
@@ -18,6 +19,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
+// New returns korvet profile.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "profile create|set|use|list|show|delete", Aliases: []string{"profiles"},

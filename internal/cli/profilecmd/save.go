@@ -103,8 +103,10 @@ func (f *profileFlags) save(cmd *cobra.Command, e *process.Env, name string) err
 	if cmd.Flags().Changed("schema-registry") {
 		f.broker.Properties[clientconfig.RegistryURL] = f.registry.Address
 	}
-	path, err := e.Profiles().Save(profiles.Profile{Name: name, Bootstrap: strings.Join(connection.SeedBrokers(f.broker.Bootstrap), ","),
-		Protocol: f.broker.Protocol, Properties: f.broker.Properties})
+	path, err := e.Profiles().Save(profiles.Profile{
+		Name: name, Bootstrap: strings.Join(connection.SeedBrokers(f.broker.Bootstrap), ","),
+		Protocol: f.broker.Protocol, Properties: f.broker.Properties,
+	})
 	if err == nil {
 		fmt.Fprintf(e.Out, "Saved profile %s in %s.\n", name, path)
 	}

@@ -1,3 +1,4 @@
+// Package progress shows a status line on standard error while a command works.
 package progress
 
 import (
@@ -31,7 +32,7 @@ type Line struct {
 	shown, midLine, stopped bool
 }
 
-// Start shows text on standard error until stop is called. It replaces e.out and e.err with writers that erase
+// Start shows text on standard error until Stop is called. It replaces e.Out and e.Err with writers that erase
 // the line first.
 func Start(e *process.Env, text string) *Line {
 	p := &Line{}
@@ -50,53 +51,55 @@ func Start(e *process.Env, text string) *Line {
 	return p
 }
 
-func (p *Line) run() {
+func (l *Line) run() {
 	start := time.Now()
 	for now := range time.Tick(drawInterval) {
-		if !p.draw(now.Sub(start)) {
+		if !l.draw(now.Sub(start)) {
 			return
 		}
 	}
 }
 
-func (p *Line) draw(elapsed time.Duration) (running bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.stopped && !p.midLine {
-		fmt.Fprintf(p.terminal, eraseLine+wrapOff+"%s (%v)"+wrapOn, escape.Line(p.status()),
+func (l *Line) draw(elapsed time.Duration) (running bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.stopped && !l.midLine {
+		fmt.Fprintf(l.terminal, eraseLine+wrapOff+"%s (%v)"+wrapOn, escape.Line(l.status()),
 			elapsed.Truncate(time.Second))
-		p.shown = true
+		l.shown = true
 	}
-	return !p.stopped
+	return !l.stopped
 }
 
 // Follow takes the text from status, which is called on another goroutine.
-func (p *Line) Follow(status func() string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.status = status
+func (l *Line) Follow(status func() string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.status = status
 }
 
-func (p *Line) Set(text string) { p.Follow(func() string { return text }) }
+// Set replaces the text.
+func (l *Line) Set(text string) { l.Follow(func() string { return text }) }
 
 // OnBrokerRead implements kgo.HookBrokerRead: the initial text is followed by the bytes fetched.
-func (p *Line) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
+func (l *Line) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
 	if key == kmsg.Fetch.Int16() {
-		p.received.Add(int64(bytes))
+		l.received.Add(int64(bytes))
 	}
 }
 
-func (p *Line) Stop() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.stopped = true
-	p.erase()
+// Stop erases the line, which is not drawn again.
+func (l *Line) Stop() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stopped = true
+	l.erase()
 }
 
-func (p *Line) erase() {
-	if p.shown {
-		fmt.Fprint(p.terminal, eraseLine)
-		p.shown = false
+func (l *Line) erase() {
+	if l.shown {
+		fmt.Fprint(l.terminal, eraseLine)
+		l.shown = false
 	}
 }
 

@@ -1,3 +1,4 @@
+// Package prompt asks the user at a terminal.
 package prompt
 
 import (
@@ -24,10 +25,12 @@ type Questions struct {
 	Enabled bool
 }
 
+// New returns questions that are asked only if they are wanted, and standard input and error are terminals.
 func New(ctx context.Context, e *process.Env, wanted bool) *Questions {
 	return &Questions{ctx: ctx, in: e.In, out: e.Err, Enabled: wanted && output.IsTerminal(e.In) && output.IsTerminal(e.Err)}
 }
 
+// Explain prints text before a question, unless no questions are asked.
 func (q *Questions) Explain(text string) {
 	if q.Enabled {
 		fmt.Fprintln(q.out, text)
@@ -71,6 +74,7 @@ func (q *Questions) Settle(flag, value, text, fallback string, accept func(answe
 	return nil
 }
 
+// AskText accepts any answer.
 func (q *Questions) AskText(text, fallback string) (answer string, _ error) {
 	err := q.Ask(text, fallback, func(given string) error {
 		answer = given

@@ -27,7 +27,8 @@ const storeCheckTimeout = 30 * time.Second
 // check reads the written settings as a broker will, and tries the store.
 func (i *Installation) check(ctx context.Context) error {
 	for n, folder := range i.Plan.Folders {
-		c, _, err := settings.LoadSources(config.Sources{File: i.Target.Path(path.Join(folder, setup.SettingsFile)), Warn: i.Env.Warn})
+		file := i.Target.Path(path.Join(folder, setup.SettingsFile))
+		c, _, err := settings.LoadSources(config.Sources{File: file, Warn: i.Env.Warn})
 		if err != nil {
 			return err
 		}
@@ -138,7 +139,8 @@ func (i *Installation) warnIfTaken(setting, host string, port int) {
 
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
-		i.Env.Warn(fmt.Sprintf("free port %d, or change %s in %s: %v", port, setting, i.Target.Path(setup.SettingsFile), err))
+		i.Env.Warn(fmt.Sprintf("free port %d, or change %s in %s: %v",
+			port, setting, i.Target.Path(setup.SettingsFile), err))
 		return
 	}
 	_ = listener.Close() // nothing was written

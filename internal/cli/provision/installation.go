@@ -1,3 +1,5 @@
+// Package provision writes the installation that package setup has planned, checks it, saves the administrator's
+// profile and prepares the machine. See docs/adr/init.md.
 package provision
 
 import (

@@ -21,17 +21,20 @@ import (
 
 // AdminProfile is the profile with the administrator's login.
 type AdminProfile struct {
+	Name    string // empty if none is saved
+	Current string // the profile that commands use
+
 	installation *Installation
 	hosts        []string
-	Name         string // empty if none is saved
 	store        profiles.Store
 	asOwner      func(func() error) error
-	Current      string // the profile that commands use
 }
 
 // newAdminProfile chooses the profile's name and owner. It fails if the name is taken.
 func (i *Installation) newAdminProfile(o setup.Options) (*AdminProfile, error) {
-	p := &AdminProfile{installation: i, hosts: o.Hosts, store: i.Env.Profiles(), asOwner: func(f func() error) error { return f() }}
+	p := &AdminProfile{
+		installation: i, hosts: o.Hosts, store: i.Env.Profiles(), asOwner: func(f func() error) error { return f() },
+	}
 	if i.Target.Service != nil {
 		p.belongToSudoUser()
 	}
@@ -51,7 +54,8 @@ func (i *Installation) newAdminProfile(o setup.Options) (*AdminProfile, error) {
 		return nil, usage.Errorf("--profile: %w", err)
 	}
 	if slices.Contains(names, p.Name) {
-		return nil, fmt.Errorf("profile %s exists: name a new one with --profile, or run 'korvet profile delete %[1]s'", p.Name)
+		return nil, fmt.Errorf("profile %s exists: name a new one with --profile, or run 'korvet profile delete %[1]s'",
+			p.Name)
 	}
 	if o.Kind == setup.Server {
 		p.hosts = o.Hosts[:1]
@@ -90,7 +94,8 @@ func (p *AdminProfile) save() error {
 		properties["ssl.ca.location"] = trust
 	}
 	profile := profiles.Profile{
-		Name: p.Name, Bootstrap: p.Bootstrap(), Protocol: clientconfig.Protocol{TLS: true, SASL: true}, Properties: properties,
+		Name: p.Name, Bootstrap: p.Bootstrap(), Protocol: clientconfig.Protocol{TLS: true, SASL: true},
+		Properties: properties,
 	}
 
 	return p.asOwner(func() error {
@@ -106,6 +111,7 @@ func (p *AdminProfile) save() error {
 	})
 }
 
+// Bootstrap returns the addresses at which clients reach the new brokers.
 func (p *AdminProfile) Bootstrap() string {
 	broker := &p.installation.Settings.Broker
 	port := strconv.Itoa(cmp.Or(broker.AdvertisedPort, broker.Port))

@@ -1,3 +1,4 @@
+// Package recovercmd implements korvet recover, which rebuilds a cluster after its Redis was lost.
 package recovercmd
 
 import (
@@ -27,6 +28,7 @@ type recoverFlags struct {
 	timeout      time.Duration
 }
 
+// New returns korvet recover.
 func New(e *process.Env) *cobra.Command {
 	var f recoverFlags
 	cmd := &cobra.Command{

@@ -1,3 +1,4 @@
+// Package rediscmd implements korvet redis, which checks Redis, forwards to its primary and recounts its replicas.
 package rediscmd
 
 import (
@@ -17,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
 
+// New returns korvet redis.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "redis check|proxy|recount-replicas",

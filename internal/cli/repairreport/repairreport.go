@@ -1,3 +1,4 @@
+// Package repairreport prints what korvet tables repair and korvet recover have found in damaged tables.
 package repairreport
 
 import (
@@ -12,6 +13,7 @@ import (
 // maxPrintedFaults bounds the files that are named for one table. The JSON output has all.
 const maxPrintedFaults = 10
 
+// Print lists each table's faults, its affected partitions and the outcome.
 func Print(out io.Writer, reports []*tablerepair.Report) {
 	for _, r := range reports {
 		for _, fault := range r.Faults[:min(len(r.Faults), maxPrintedFaults)] {
@@ -52,7 +54,8 @@ func Err(reports []*tablerepair.Report) error {
 
 	switch {
 	case failed > 0:
-		return fmt.Errorf("could not check or repair %s: remove the cause, and run 'korvet tables repair'", output.Count(failed, "table"))
+		return fmt.Errorf("could not check or repair %s: remove the cause, and run 'korvet tables repair'",
+			output.Count(failed, "table"))
 	case lossy > 0:
 		return fmt.Errorf("the store has lost data of %s: restore a later copy of the store, "+
 			"or give the data up with 'korvet tables repair --accept-data-loss'", output.Count(lossy, "table"))

@@ -1,3 +1,4 @@
+// Package schemascmd implements korvet schemas, a client of the schema registry.
 package schemascmd
 
 import (
@@ -21,6 +22,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
+// New returns korvet schemas.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "schemas list|get|register|check|compatibility|delete",
@@ -178,7 +180,8 @@ unless --permanent is set.`,
 		if f.json {
 			return output.JSON(e.Out, map[string]any{"subject": subject, "versions": deleted, "permanent": *permanent})
 		}
-		_, err = fmt.Fprintf(e.Out, "Deleted %s of subject %s.\n", output.Count(len(deleted), "version"), escape.Line(subject))
+		_, err = fmt.Fprintf(e.Out, "Deleted %s of subject %s.\n", output.Count(len(deleted), "version"),
+			escape.Line(subject))
 		return err
 	})
 }

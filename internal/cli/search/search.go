@@ -1,3 +1,4 @@
+// Package search has the flags --search and --filter, and selects records by them.
 package search
 
 import (
@@ -25,6 +26,7 @@ type Flags struct {
 	warned     bool
 }
 
+// Define adds the flags as korvet consume describes them.
 func (f *Flags) Define(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&f.Texts, "search", nil,
 		"print only the records whose value, or its decoded form, contains this `text`; if repeated, any of them")
@@ -34,12 +36,14 @@ func (f *Flags) Define(flags *pflag.FlagSet) {
 			"if repeated, all of them")
 }
 
+// Active reports whether a flag can exclude a record.
 func (f *Flags) Active() bool { return hasText(f.Texts) || hasText(f.Expressions) }
 
 func hasText(values []string) bool {
 	return slices.ContainsFunc(values, func(v string) bool { return v != "" })
 }
 
+// Compile checks the flags and sets Conditions.
 func (f *Flags) Compile() error {
 	if f.IgnoreCase && !hasText(f.Texts) {
 		return errors.New(`--ignore-case needs --search; in --filter, write lower(value.name) == "text"`)
@@ -74,6 +78,7 @@ func (f *Flags) selects(ctx context.Context, r *kgo.Record) (selected bool, err 
 	return selected, err
 }
 
+// Matches reports whether a record is selected, and counts the others in Skipped. It needs Compile and Warn.
 func (f *Flags) Matches(ctx context.Context, r *kgo.Record) (bool, error) {
 	matches, err := f.selects(ctx, r)
 	if matches || err != nil {

@@ -1,3 +1,4 @@
+// Package serve runs a broker in the command's process until it is stopped.
 package serve
 
 import (
@@ -11,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 )
 
+// Options loads a broker's settings. Its log goes to standard error.
 func Options(e *process.Env, sources config.Sources) (app.Options, error) {
 	c, values, err := settings.LoadSources(sources)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/health/container"
 )
 
+// NewHealthcheck returns korvet healthcheck.
 func NewHealthcheck(e *process.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "healthcheck",

@@ -1,3 +1,4 @@
+// Package servercmd implements korvet server, korvet worker and the health check of their container.
 package servercmd
 
 import (
@@ -35,6 +36,7 @@ The settings that are needed most:
   --korvet.peer-secret-file=FILE      the secret that those machines share
   --korvet.memory-budget=1GB          the broker's memory, without Redis's`
 
+// New returns korvet server.
 func New(e *process.Env) *cobra.Command {
 	cmd := newProcess(e, "server", "Run a broker", serverHelp)
 	flags := cmd.Flags()

@@ -6,6 +6,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/process"
 )
 
+// NewWorker returns korvet worker.
 func NewWorker(e *process.Env) *cobra.Command {
 	return newProcess(e, "worker", "Run the storage worker without a broker",
 		`Run only the storage worker, which applies retention, compacts topics and copies records to their tables. Every broker

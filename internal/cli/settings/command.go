@@ -11,11 +11,13 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 )
 
-// AnnotationKey annotates commands that take --korvet.* flags.
+// AnnotationKey marks the commands that take --korvet.* flags.
 const AnnotationKey = "korvet.settings"
 
+// Annotation is the Annotations of a command that takes --korvet.* flags. All others refuse them.
 var Annotation = map[string]string{AnnotationKey: "yes"}
 
+// Help is the last paragraph in the help of such a command.
 const Help = `
 
 Every setting can also be given as a flag, such as --korvet.broker.port=9093. 'korvet config' lists them, and

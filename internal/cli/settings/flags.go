@@ -1,3 +1,5 @@
+// Package settings finds and loads a broker's settings for a command: from flags, a file, the installed service or the
+// running demo. It checks that they lead to the cluster that the user has named.
 package settings
 
 import (
@@ -30,10 +32,12 @@ var namesInstallation = regexp.MustCompile(
 
 // Flags select the settings of a command that works on Redis or the store directly.
 type Flags struct {
-	File, uri string
-	Values    *config.Values // of the settings that were loaded last
+	File   string
+	uri    string
+	Values *config.Values // of the settings that were loaded last
 }
 
+// Define adds --config and --redis-uri.
 func (f *Flags) Define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.File, "config", "",
 		"YAML settings `file` (default ./"+config.DefaultFile+", or "+ServiceFile+" if no Redis or store is given)")
@@ -63,7 +67,7 @@ func (f *Flags) Load(e *process.Env) (*config.Config, error) {
 	return c, f.CheckRedis(e, c, nil)
 }
 
-// LoadToInspect is load for a command that changes nothing, and so only warns of another cluster.
+// LoadToInspect is Load for a command that changes nothing, and so only warns of another cluster.
 func (f *Flags) LoadToInspect(e *process.Env) (*config.Config, error) {
 	c, err := f.LoadOrDemo(e)
 	if err != nil {
@@ -87,6 +91,7 @@ func (f *Flags) UsesDefaults(e *process.Env) bool {
 	return file == "" || unix.Access(file, unix.R_OK) != nil
 }
 
+// LoadOrDemo is LoadUnchecked followed by OrDemo.
 func (f *Flags) LoadOrDemo(e *process.Env) (*config.Config, error) {
 	c, err := f.LoadUnchecked(e)
 	if err != nil {

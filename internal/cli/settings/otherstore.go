@@ -12,6 +12,7 @@ import (
 // OtherStore names a store beside the cluster's, by a location or by a settings file.
 type OtherStore struct{ Location, File string }
 
+// IsNamedOnce reports whether exactly one of Location and File is set.
 func (s OtherStore) IsNamedOnce() bool { return (s.Location == "") != (s.File == "") }
 
 // Load returns settings with the store as their remote tier. A location is reached with the present S3 and

@@ -1,3 +1,4 @@
+// Package sqlcmd implements korvet sql, which runs queries in DuckDB or on a broker.
 package sqlcmd
 
 import (
@@ -39,6 +40,7 @@ type sqlFlags struct {
 	csv, json, spreadsheet bool
 }
 
+// New returns korvet sql.
 func New(e *process.Env) *cobra.Command {
 	var f sqlFlags
 	cmd := &cobra.Command{

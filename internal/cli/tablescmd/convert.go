@@ -49,9 +49,10 @@ table. This cannot be undone, so run the command with --dry-run first, and updat
 			if !f.dryRun {
 				f.broker.Announce(e)
 			}
-			return f.broker.WithClient(cmd.Context(), "korvet-tables", f.timeout, func(ctx context.Context, client *kgo.Client) error {
-				return f.convert(ctx, e, client, args[0])
-			})
+			return f.broker.WithClient(cmd.Context(), "korvet-tables", f.timeout,
+				func(ctx context.Context, client *kgo.Client) error {
+					return f.convert(ctx, e, client, args[0])
+				})
 		},
 	}
 
@@ -105,7 +106,8 @@ func (f *convertFlags) convert(ctx context.Context, e *process.Env, client *kgo.
 
 func (f *convertFlags) printChanges(e *process.Env, c *tablecheck.Conversion) error {
 	if !c.Complete {
-		e.Warn(fmt.Sprintf("the new types follow from %d of the first and last records, and others may change them", c.Records))
+		e.Warn(fmt.Sprintf("the new types follow from %d of the first and last records, and others may change them",
+			c.Records))
 	}
 	if f.json {
 		return nil

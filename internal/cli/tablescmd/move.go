@@ -53,7 +53,8 @@ Run it as the brokers' user, with their present settings. See docs/guides/growin
 
 	flags := cmd.Flags()
 	f.settings.Define(flags)
-	flags.StringVar(&f.to.Location, "to", "", "the new korvet.storage.remote.path, a `location` that the present S3 settings reach")
+	flags.StringVar(&f.to.Location, "to", "",
+		"the new korvet.storage.remote.path, a `location` that the present S3 settings reach")
 	flags.StringVar(&f.to.File, "to-config", "",
 		"YAML `file` with the target's korvet.storage.remote.path and S3 settings; variables and flags do not override it")
 	flags.BoolVar(&f.finish, "finish", false, "wait until the cluster has stopped, and switch to the target")

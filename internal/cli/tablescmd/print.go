@@ -202,12 +202,12 @@ func clusteringLines(c *inspect.Clustering) string {
 }
 
 func (p printer) one(d *inspect.Description) error {
-	fmt.Fprintf(p.out, "table %s, %s: topic %s, id %s\n%s\n", output.OrDash(d.Name), d.State, output.OrDash(d.Topic), d.TopicID,
-		output.OrDash(d.Location))
+	fmt.Fprintf(p.out, "table %s, %s: topic %s, id %s\n%s\n", output.OrDash(d.Name), d.State, output.OrDash(d.Topic),
+		d.TopicID, output.OrDash(d.Location))
 	fmt.Fprintf(p.out, "metadata v%d, %s, changed %s, %s, fence %d\n", d.Version, output.Size(int64(d.MetadataBytes)),
 		output.Time(d.UpdatedMs), output.Count(d.Snapshots, "snapshot"), d.Fence)
-	fmt.Fprintf(p.out, "%s, %d rows, %s; %s of deletes\n%s\n", output.Count(d.Files, "data file"), d.Rows, output.Size(d.Bytes),
-		output.Count(d.DeleteFiles, "file"),
+	fmt.Fprintf(p.out, "%s, %d rows, %s; %s of deletes\n%s\n", output.Count(d.Files, "data file"), d.Rows,
+		output.Size(d.Bytes), output.Count(d.DeleteFiles, "file"),
 		compactionLine(d.Compaction)+historyLine(d.TableHistory)+historyValuesLine(d.HistoryValues)+
 			clusteringLines(d.Clustering)+rewriteLine(d.Rewrite))
 	w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
@@ -330,7 +330,8 @@ func (p printer) verified(reports []*inspect.Report) error {
 		fmt.Fprint(p.out, compactionLine(r.Compaction))
 		_, err = fmt.Fprintf(p.out, "%s: %s and %d rows read (%s), %d rows deleted, %d records compared with Redis, "+
 			"%s, %s\n", r.Table, output.Count(r.Files, "file"), r.Rows,
-			output.Size(r.Bytes), r.Deleted, r.Compared, output.Count(len(r.Holes), "hole"), output.Count(len(r.Problems), "problem"))
+			output.Size(r.Bytes), r.Deleted, r.Compared, output.Count(len(r.Holes), "hole"),
+			output.Count(len(r.Problems), "problem"))
 	}
 	return err
 }

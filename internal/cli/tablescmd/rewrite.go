@@ -55,7 +55,8 @@ func newRewrite(e *process.Env) *cobra.Command {
 That speeds up queries on files of korvet 0.6.0 and earlier, and on compacted topics. The rows stay the same.
 The store needs room for a second copy of the table until its snapshots expire, by default for six days.
 
-A storage worker does the work, and continues if the command is interrupted. Repeat the command to wait for it.` + eitherway.Help + settings.Help,
+A storage worker does the work, and continues if the command is interrupted. Repeat the command to wait for it.` +
+			eitherway.Help + settings.Help,
 		Example: `  korvet tables rewrite orders
   korvet tables rewrite orders --config korvet.yml --cancel`,
 		Args:        usage.OneTopic,
@@ -134,7 +135,9 @@ func (r directRewriter) Change(ctx context.Context, cancel bool) (merge.RewriteS
 	return status, err
 }
 
-func (f *rewriteFlags) applyDirectly(ctx context.Context, e *process.Env, c *config.Config, name string) (rewriteReport, error) {
+func (f *rewriteFlags) applyDirectly(
+	ctx context.Context, e *process.Env, c *config.Config, name string,
+) (rewriteReport, error) {
 	ctx, cancel := wait.WithOptionalTimeout(ctx, f.timeout)
 	defer cancel()
 	storage, err := direct.OpenStorage(ctx, c)

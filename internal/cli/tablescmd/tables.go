@@ -1,3 +1,4 @@
+// Package tablescmd implements korvet tables, which inspects and changes the Iceberg tables of topics.
 package tablescmd
 
 import (
@@ -33,6 +34,7 @@ type tablesFlags struct {
 	status        *progress.Line
 }
 
+// New returns korvet tables.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "tables list|describe|misfits|convert|verify|repair|erase|move",

@@ -1,3 +1,4 @@
+// Package tempdir creates data directories that are removed when the process ends, even if it is killed.
 package tempdir
 
 import (

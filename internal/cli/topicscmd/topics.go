@@ -1,3 +1,4 @@
+// Package topicscmd implements korvet topics, with the flags of kafka-topics.
 package topicscmd
 
 import (
@@ -38,6 +39,7 @@ type topicsFlags struct {
 	timeout                               time.Duration
 }
 
+// New returns korvet topics.
 func New(e *process.Env) *cobra.Command {
 	var f topicsFlags
 	cmd := &cobra.Command{

@@ -1,3 +1,4 @@
+// Package upgradecmd implements korvet upgrade, which raises the storage format.
 package upgradecmd
 
 import (
@@ -28,6 +29,7 @@ type upgradeFlags struct {
 	timeout      time.Duration
 }
 
+// New returns korvet upgrade.
 func New(e *process.Env) *cobra.Command {
 	var f upgradeFlags
 	cmd := &cobra.Command{

@@ -1,3 +1,4 @@
+// Package usage has the error for an invalid command line, and the checks of arguments that commands share.
 package usage
 
 import (
@@ -13,12 +14,16 @@ import (
 // usageError reports an invalid command line.
 type usageError struct{ error }
 
+// Error marks err as a fault of the command line, for which the exit code is 2. The result does not wrap err.
 func Error(err error) error { return usageError{err} }
 
+// Errorf is Error for a formatted message.
 func Errorf(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
+// IsError reports whether err is or wraps a result of Error.
 func IsError(err error) bool { return errors.As(err, new(usageError)) }
 
+// ErrNoTimeout refuses --timeout 0 for a command that needs a time limit.
 var ErrNoTimeout = Errorf("--timeout must be greater than 0")
 
 // NoArgs refuses positional arguments, and suggests a similar subcommand.

@@ -106,7 +106,8 @@ func (f *appFlags) warnOfMissingTopics(ctx context.Context, e *process.Env, clie
 // settings asks the cluster for its own addresses, since the administrator may reach it as localhost.
 func (f *appFlags) settings(ctx context.Context, e *process.Env, client *kgo.Client) (clientconfig.Application, error) {
 	a := clientconfig.Application{
-		User: f.app.Name, Password: setup.NewSecret(), TLS: f.broker.Protocol.TLS, Mechanism: f.broker.Properties.PasswordMechanism(),
+		User: f.app.Name, Password: setup.NewSecret(), TLS: f.broker.Protocol.TLS,
+		Mechanism: f.broker.Properties.PasswordMechanism(),
 	}
 	if a.TLS {
 		var complete bool

@@ -1,3 +1,4 @@
+// Package userscmd implements korvet users, which manages the users that log in with a password.
 package userscmd
 
 import (
@@ -20,6 +21,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/audit"
 )
 
+// New returns korvet users.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "users create|create-app|set-password|delete|list",

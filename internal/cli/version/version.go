@@ -1,3 +1,4 @@
+// Package version knows the version of this program.
 package version
 
 import (
@@ -10,6 +11,7 @@ import (
 // Release is the version of the next or this release.
 const Release = "0.8.0"
 
+// Line is the output of korvet version.
 func Line() string {
 	return fmt.Sprintf("korvet %s %s %s/%s\n", String(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

@@ -1,3 +1,4 @@
+// Package launch starts the brokers of korvet demo, and runs package demo against them.
 package launch
 
 import (
@@ -29,6 +30,7 @@ import (
 // broker.
 const BrokerID = "1000"
 
+// Options have the values of the flags of korvet demo, which the caller has checked. DataDir must be set.
 type Options struct {
 	Records             int64
 	Rate                float64
@@ -41,6 +43,7 @@ type Options struct {
 	Machines            int
 }
 
+// Run shows the demo until it has produced Records, Timeout has passed or ctx ends.
 func (o *Options) Run(ctx context.Context, e *process.Env) error {
 	ctx, cancel := wait.WithOptionalTimeout(ctx, o.Timeout)
 	defer cancel()

@@ -137,14 +137,26 @@ func TestFoldersImportOnlyThoseBelowThemInTheArchitecture(t *testing.T) {
 	}
 }
 
-// Only internal/cli and internal/app may import everything, and no other package may import them.
+// Only internal/app may import everything, and only the packages that start a broker may import it. Only the root
+// command may import a family of commands.
 func TestNoPackageImportsTheWiring(t *testing.T) {
+	startBrokers := []string{"internal/cli/serve", "internal/cli/demo/launch"}
 	for name, r := range packageRules(t) {
-		if r.all && name != "internal/cli" && name != "internal/app" {
-			t.Errorf("%s may import all: only internal/cli and internal/app may", name)
+		if r.all && name != "internal/app" {
+			t.Errorf("%s may import all: only internal/app may", name)
 		}
+
 		for _, imported := range r.imports {
-			if imported == "internal/app" || imported == "internal/cli" && name != "cmd/korvet" {
+			allowed := true
+			switch {
+			case imported == "internal/app":
+				allowed = slices.Contains(startBrokers, name)
+			case imported == "internal/cli":
+				allowed = name == "cmd/korvet"
+			case strings.HasPrefix(imported, "internal/cli/") && strings.HasSuffix(imported, "cmd"):
+				allowed = name == "internal/cli"
+			}
+			if !allowed {
 				t.Errorf("%s must not be allowed to import %s", name, imported)
 			}
 		}

@@ -11,7 +11,7 @@ var systemPackages = []string{
 	"./internal/datadir", "./internal/operations/erasure", "./internal/health/inspect", "./internal/iceberg/extcatalog",
 	"./internal/iceberg/tables/...", "./internal/migrate/...", "./internal/objstore", "./internal/operations/recovery",
 	"./internal/storage/live", "./internal/storage/remote", "./internal/storage/segmentevents",
-	"./internal/storage/tornwrite", "./internal/storage/worker/...", "./internal/operations/tiermove",
+	"./internal/storage/tornwrite", "./internal/storage/worker/...", "./internal/operations/tiermove", "./internal/cli/loader",
 }
 
 // concurrentPackages run with the race detector on every change.

@@ -126,7 +126,7 @@ func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
 	places.state, places.erasure = s, &e
 	if s == nil {
 		places.add(PlaceWorker, erasure.DescribeStage(&e, failure),
-			"the storage worker continues by itself; repeat the command to wait for it")
+			"the storage worker continues by itself; repeat the command to wait for it, if need be with a longer --timeout")
 		return r, nil
 	}
 

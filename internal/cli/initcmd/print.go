@@ -127,7 +127,7 @@ func (p printer) consoleURL() string {
 	return scheme + net.JoinHostPort(c.Broker.AdvertisedHost, strconv.Itoa(cmp.Or(c.HTTP.AdvertisedPort, c.HTTP.Port)))
 }
 
-// connection.Flags returns what a command needs to reach the new installation, and not the one of the current profile.
+// connectionFlags returns what a command needs to reach the new installation, and not the one of the current profile.
 func (p printer) connectionFlags() string {
 	broker := &p.Settings.Broker
 	switch {

@@ -20,7 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/usage"
 )
 
-// loader.Options are the flags of korvet produce. Most of them go straight into the options.
+// produceFlags are the flags of korvet produce. Most of them go straight into the options.
 type produceFlags struct {
 	options loader.Options
 	headers []string

@@ -231,6 +231,11 @@ func (r *run) deleteFiles(ctx context.Context) error {
 		return waiting("a running backup needs the replaced files")
 	}
 
+	// The grace can last hours, so the check at the stage's beginning is too old for a step that cannot be undone.
+	if err := r.job.CheckWhole(ctx, r.steps.Table); err != nil {
+		return err
+	}
+
 	err := r.steps.DeleteFiles(ctx, r.job.Fence, e)
 	if errors.Is(err, objstore.ErrNotFound) { // an engine has expired snapshots since the cut, so cut again
 		e.Stage = expunge.StageFiles

@@ -78,7 +78,8 @@ func TestAnUpgradeOpensNoRowsToAMachineThatUsesOnlyHTTP(t *testing.T) {
 }
 
 func (s *site) checkUpgrade(t *testing.T, release string, withoutConsent func()) {
-	s.a.createTrips(t, harness.Release(t, release))
+	// These releases have no SQL on the broker, and refuse its setting as unknown.
+	s.a.createTrips(t, "env -u KORVET_SQL_DUCKDB_DIR "+harness.Release(t, release))
 
 	stop := s.a.start(t, "korvet server")
 	s.a.awaitReady(t)

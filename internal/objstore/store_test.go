@@ -256,10 +256,9 @@ func TestUnusualCharactersAreKept(t *testing.T) {
 			t.Errorf("listed %q", all)
 		}
 		must(t, s.Delete(t.Context(), all))
-		must(t, s.List(t.Context(), at+"/odd/", func(o objstore.Object) error {
-			t.Errorf("%s still exists", o.Location)
-			return nil
-		}))
+		if left := withoutDeleted(t, s, listing(t, s, at+"/odd/")); len(left) > 0 {
+			t.Errorf("%q still exist", left)
+		}
 	})
 }
 

@@ -33,6 +33,11 @@ def member(bootstrap, options, lines):
         **settings,
     )
     consumer.subscribe([options.topic], listener=Listener(lines))
+
+    # kafka-python 3.0 can join before it knows the topic's partitions, and then joins again. If a poll times out during
+    # that second join, the client never completes it, whatever the broker answers. So the metadata is loaded first.
+    consumer.partitions_for_topic(options.topic)
+
     read = {}
     while not lines.closed and lines.batch() > 0:
         lines.obey(

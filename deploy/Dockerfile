@@ -5,6 +5,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY go.work go.work.sum ./
 COPY cmd cmd
+COPY docs docs
 COPY internal internal
 RUN go build -trimpath -tags disable_grpc_modules -ldflags='-s -w' -o /korvet ./cmd/korvet
 

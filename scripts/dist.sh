@@ -33,6 +33,7 @@ licenses() {
 rm -rf dist
 mkdir -p $stage/completions
 cp -R LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs deploy examples $stage
+rm $stage/docs/*.go
 licenses >$stage/THIRD_PARTY_LICENSES
 build "$host"
 read -r _ version _ < <($stage/korvet version)

@@ -39,15 +39,20 @@ func packageRules(t *testing.T) map[string]packageRule {
 		var r packageRule
 		for imported := range strings.FieldsSeq(allowed) {
 			if r.all = imported == "*"; !r.all {
-				r.imports = append(r.imports, "internal/"+imported)
+				r.imports = append(r.imports, modulePath(imported))
 			}
 		}
-		if !strings.HasPrefix(name, "cmd/") {
-			name = "internal/" + name
-		}
-		table[name] = r
+		table[modulePath(name)] = r
 	}
 	return table
+}
+
+// modulePath returns the path within the module for a name in imports.txt.
+func modulePath(name string) string {
+	if name == "docs" || strings.HasPrefix(name, "cmd/") {
+		return name
+	}
+	return "internal/" + name
 }
 
 // listedPackage returns dir, or its nearest parent, that has a row in the table.
@@ -130,7 +135,7 @@ func TestFoldersImportOnlyThoseBelowThemInTheArchitecture(t *testing.T) {
 			t.Errorf("the architecture's table of folders lacks that of %s", name)
 		}
 		for _, imported := range rule.imports {
-			if rank(imported) < rank(name) {
+			if strings.HasPrefix(imported, "internal/") && rank(imported) < rank(name) {
 				t.Errorf("%s may import %s, whose folder is above its own", name, imported)
 			}
 		}

@@ -1,0 +1,13 @@
+// Package docs puts the manual's Markdown and images into the binary. Package internal/manual reads them.
+package docs
+
+import (
+	"embed"
+	"io/fs"
+)
+
+//go:embed *.md */*
+var files embed.FS
+
+// Files returns the pages and images, with paths such as guides/backup.md.
+func Files() fs.FS { return files }

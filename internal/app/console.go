@@ -26,10 +26,11 @@ const (
 
 // consoleRoutes returns nil if this process serves no console.
 func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
-	c := &h.cfg
-	if !c.Console.Enabled || !c.Broker.Enabled {
+	if !h.servesConsole() {
 		return nil
 	}
+
+	c := &h.cfg
 	o := console.Options{
 		Version: h.opt.Version, Auth: auth, AllowRemote: c.Console.AllowRemote,
 		Hosts:   c.Console.Hosts(),
@@ -55,6 +56,8 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 	logWhySQLIsOff(h.log, c, confine.Check(), h.queries.CheckInstalled())
 	return console.New(o).Register
 }
+
+func (h *httpService) servesConsole() bool { return h.cfg.Console.Enabled && h.cfg.Broker.Enabled }
 
 // shownSettings returns the settings as `korvet config` prints them, with secrets masked.
 func (h *httpService) shownSettings() (list []console.BrokerSetting) {

@@ -7,11 +7,13 @@ import (
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/health/container"
+	"github.com/korvet-io/korvet/internal/manual"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
+	"github.com/korvet-io/korvet/internal/web/docsite"
 	"github.com/korvet-io/korvet/internal/web/restcatalog"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
@@ -36,9 +38,10 @@ type httpService struct {
 	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 }
 
-// start begins to answer the health checks, which need nothing from the data directory.
+// start begins to answer the health checks and to serve the manual, which need nothing from the data directory.
 func (h *httpService) start(a *authentication) {
-	h.server = web.New(h.withProgress(h.state.list), a.logins.httpErrorLog())
+	docs := docsite.Handler(manual.Builtin, h.servesConsole())
+	h.server = web.New(h.withProgress(h.state.list), docs, a.logins.httpErrorLog())
 	h.running.Go(func() {
 		if err := h.server.Serve(h.ports.http); err != nil {
 			h.fail(err)

@@ -7,7 +7,10 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config/endpoint"
 )
 
 const (
@@ -15,7 +18,7 @@ const (
 	writeTimeout = 30 * time.Second
 )
 
-// Server serves the HTTP port. Until Open, it answers only the health checks, and other requests wait.
+// Server serves the HTTP port. Until Open, it answers only the health checks and the manual, and other requests wait.
 type Server struct {
 	http      *http.Server
 	readiness *http.Server // serves only /readyz
@@ -23,15 +26,21 @@ type Server struct {
 	routes    http.Handler // set before opened is closed
 }
 
-// New returns a server. Call Serve to start it. starting stands in for Options.NotReady until Open. errorLog receives
-// the errors of net/http, such as failed TLS handshakes; nil means the standard logger.
-func New(starting func() []string, errorLog *log.Logger) *Server {
+// New returns a server. Call Serve to start it. starting stands in for Options.NotReady until Open. manual serves
+// endpoint.Manual and the paths below it from the start and without a login, and may be nil. errorLog receives the
+// errors of net/http, such as failed TLS handshakes; nil means the standard logger.
+func New(starting func() []string, manual http.Handler, errorLog *log.Logger) *Server {
 	s := &Server{opened: make(chan struct{})}
 	early := (&Options{NotReady: starting}).healthChecks()
 	early.HandleFunc("/", s.serveOnceOpen)
 
 	s.http = &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if manual != nil && strings.HasPrefix(r.URL.Path+"/", endpoint.Manual+"/") {
+				manual.ServeHTTP(w, r)
+				return
+			}
+
 			select {
 			case <-s.opened:
 				s.routes.ServeHTTP(w, r)

@@ -1,5 +1,5 @@
-// Package web serves the HTTP port: /livez, /readyz, /metrics and, if enabled, the console, the REST catalog, the
-// schema registry and Go's profiles.
+// Package web serves the HTTP port: /livez, /readyz, /metrics, the manual and, if enabled, the console, the REST
+// catalog, the schema registry and Go's profiles.
 package web
 
 import (

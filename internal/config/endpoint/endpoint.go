@@ -20,6 +20,8 @@ const (
 	RemoteCatalog = Catalog + "/remote"
 	// Files is the path below which the tables are served. To an S3 client, its first segment is the bucket.
 	Files = Catalog + "/files/"
+	// Manual is the path of the manual.
+	Manual = "/docs"
 
 	// SignatureScheme begins the Authorization header of an S3 client.
 	SignatureScheme = "AWS4-HMAC-SHA256 "

@@ -6,6 +6,7 @@ import (
 	"context"
 	"embed"
 	"html/template"
+	"io/fs"
 	"log/slog"
 	"net/http"
 
@@ -34,6 +35,9 @@ import (
 
 //go:embed templates static openapi.yaml
 var files embed.FS
+
+// Files returns the console's files, of which the manual uses the style sheet, the logo and the theme switch.
+func Files() fs.FS { return files }
 
 const (
 	apiPrefix = "/api/v1"

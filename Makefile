@@ -38,6 +38,11 @@ help: ## list the targets
 build: ## compile bin/korvet
 	$(GO_BUILD) -o bin/korvet ./cmd/korvet
 
+.PHONY: docs
+docs: build ## write the manual as a static site in bin/site
+	rm -rf bin/site
+	bin/korvet docs --site bin/site
+
 .PHONY: editor
 editor: ## rebuild the console's bundle of CodeMirror, which is committed (needs npm)
 	cd internal/web/console/editor && npm ci --ignore-scripts --no-audit --no-fund && node build.js
@@ -115,7 +120,7 @@ $(ACTIONLINT):
 
 .PHONY: lint
 lint: $(STATICCHECK) $(ACTIONLINT) ## gofmt, go mod tidy, go vet, staticcheck, import rules, actionlint; Biome, tsc, ruff, mypy and shellcheck where npm, Python and shellcheck are installed
-	@unformatted=$$(gofmt -l cmd examples internal test); \
+	@unformatted=$$(gofmt -l cmd docs examples internal test); \
 	  if [ -n "$$unformatted" ]; then echo "not gofmt'ed:"; echo "$$unformatted"; exit 1; fi
 	@if git grep -nE '^(<{7}|>{7}) '; then echo 'these lines are left from a merge conflict'; exit 1; fi
 	go mod tidy -diff

@@ -30,6 +30,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/connection"
 	"github.com/korvet-io/korvet/internal/cli/consumecmd"
 	"github.com/korvet-io/korvet/internal/cli/democmd"
+	"github.com/korvet-io/korvet/internal/cli/docscmd"
 	"github.com/korvet-io/korvet/internal/cli/doctorcmd"
 	"github.com/korvet-io/korvet/internal/cli/duckdbcmd"
 	"github.com/korvet-io/korvet/internal/cli/escape"
@@ -166,6 +167,7 @@ func addCommands(root *cobra.Command, e *process.Env) {
 		consumecmd.New(e),
 		consumecmd.NewGet(e),
 		democmd.New(e),
+		docscmd.New(e),
 		doctorcmd.New(e),
 		duckdbcmd.New(e),
 		groupscmd.New(e),

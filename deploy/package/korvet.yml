@@ -1,4 +1,4 @@
-# All settings: /usr/share/doc/korvet/docs/reference/settings.md
+# All settings: 'korvet docs reference/settings'
 # For a server with TLS and users, or a replicated cluster, run 'sudo korvet init' before the first start.
 korvet:
   broker:
@@ -7,7 +7,7 @@ korvet:
     host: 127.0.0.1
   redis:
     # With `child: true`, korvet runs its own Redis in data-dir, with an append-only file and a memory limit.
-    # With `uri`, it uses yours (docs/guides/durability.md). Changing from one to the other moves no data.
+    # With `uri`, it uses yours (see 'korvet docs guides/durability'). Changing from one to the other moves no data.
     child: true
     data-dir: /var/lib/korvet/data
   storage:

@@ -36,7 +36,7 @@ func nextStep(cmd *cobra.Command, err error) string {
 	case is(kerr.GroupIDNotFound):
 		return "List the groups with 'korvet groups list'."
 	case is(kerr.InvalidConfig):
-		return "See docs/reference/topic-settings.md for the settings and their values."
+		return "See 'korvet docs reference/topic-settings' for the settings and their values."
 	case is(kerr.MessageTooLarge, kerr.RecordListTooLarge):
 		return "Raise the limit with 'korvet topics alter TOPIC --config max.message.bytes=SIZE'."
 	case is(kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed):

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-const lossOfMostAdvice = "see 'After the loss of most machines' in docs/guides/replicated.md"
+const lossOfMostAdvice = "see 'korvet docs guides/replicated#after-the-loss-of-most-machines'"
 
 // entry says how a member that belongs to no cluster gets into one.
 type entry struct {

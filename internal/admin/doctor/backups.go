@@ -14,7 +14,7 @@ import (
 const (
 	backupArea   = "full-backup"
 	takeOverFix  = "give 'korvet backup create' --take-over once, or a new location"
-	scheduleHelp = "see 'Every night' in docs/guides/backup.md"
+	scheduleHelp = "see 'korvet docs guides/backup#every-night'"
 )
 
 // backups reports the age of the newest backup, and the latest runs of korvet backup. Other checks report a failure of
@@ -22,7 +22,7 @@ const (
 func (d diagnosis) backups(ctx context.Context, s *direct.Storage) []Finding {
 	if obstacle, _ := backend.BackupObstacle(d.Config); obstacle != "" {
 		return []Finding{Check{Area: backupArea}.Pass("not checked, because " + obstacle +
-			": see 'Installations that need another way' in docs/guides/backup.md")}
+			": see 'korvet docs guides/backup#installations-that-need-another-way'")}
 	}
 
 	installation, err := metadata.ReadInstallation(ctx, s.Redis, d.Namespace)

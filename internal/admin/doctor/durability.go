@@ -17,7 +17,7 @@ const maxLosses = 10
 // acknowledged.
 func Durability(r *durability.Report) (findings []Finding) {
 	fix := "bring the replicas back; if they were removed on purpose, run 'korvet redis recount-replicas'; " +
-		"see docs/guides/durability.md"
+		"see 'korvet docs guides/durability'"
 	if r.Peers != nil {
 		findings = Members(r.Peers)
 		fix = membersFix

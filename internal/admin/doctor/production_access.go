@@ -39,7 +39,7 @@ func (l *checklist) security(_ context.Context, c Check) []Finding {
 		if len(s.Off) == 0 {
 			return nil
 		}
-		return []Finding{c.Fail(broker+" runs with "+strings.Join(s.Off, ", "), "follow docs/guides/security.md")}
+		return []Finding{c.Fail(broker+" runs with "+strings.Join(s.Off, ", "), "follow 'korvet docs guides/security'")}
 	})
 	return c.orPass(findings, "every broker requires a login, applies ACLs, and has TLS on the ports that other machines reach")
 }
@@ -122,7 +122,7 @@ func (l *checklist) monitoring(_ context.Context, c Check) []Finding {
 			return nil
 		}
 		return []Finding{c.Warn("nothing has read the metrics of "+broker+" in the last ten minutes",
-			"scrape its /metrics, and load the alert rules: see 'Monitoring' in docs/guides/installing.md")}
+			"scrape its /metrics, and load the alert rules: see 'korvet docs guides/installing#monitoring'")}
 	})
 	return c.orPass(findings, "every broker's metrics are read")
 }

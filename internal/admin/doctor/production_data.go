@@ -36,7 +36,7 @@ func (l *checklist) replication(ctx context.Context, c Check) []Finding {
 		return append(findings, c.Fail(report.Survives, "resolve the findings about durability"))
 	case alone && report.Peers == nil:
 		return append(findings, c.Warn(report.Survives,
-			"run three machines (docs/guides/growing.md), or give your own Redis a replica"))
+			"run three machines (see 'korvet docs guides/growing'), or give your own Redis a replica"))
 	}
 	return append(findings, c.Pass(report.Survives))
 }
@@ -143,7 +143,7 @@ func (l *checklist) autoCreation(_ context.Context, c Check) []Finding {
 func (l *checklist) nightlyBackups(ctx context.Context, c Check) []Finding {
 	if obstacle, _ := backend.BackupObstacle(l.Config); obstacle != "" {
 		return []Finding{c.Warn("korvet cannot back this installation up, because "+obstacle,
-			"see 'Installations that need another way' in docs/guides/backup.md")}
+			"see 'korvet docs guides/backup#installations-that-need-another-way'")}
 	}
 	if l.Backup.MaxAge == 0 {
 		return []Finding{c.Warn("no backup is expected, because korvet.backup.max-age is 0", scheduleHelp)}

@@ -27,9 +27,9 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 		return nil
 	}
 	check := Check{Area: "recovery"}
-	const fix = "run 'korvet recover' with the brokers' settings; see docs/guides/recovering.md"
+	const fix = "run 'korvet recover' with the brokers' settings; see 'korvet docs guides/recovering'"
 	if err := s.Follower().Check(ctx); errors.Is(err, movestate.ErrWrongStore) {
-		return []Finding{check.Fail(err.Error(), "see 'Moving to another store' in docs/guides/tiered-storage.md")}
+		return []Finding{check.Fail(err.Error(), "see 'korvet docs guides/tiered-storage#moving-to-another-store'")}
 	}
 	if found.Recovering {
 		return []Finding{check.Fail("a recovery is unfinished", fix)}
@@ -97,10 +97,10 @@ func (d diagnosis) strandedTables(ctx context.Context, s *direct.Storage) (findi
 		message := "Redis has lost this topic, whose records are in " + t.Location
 		fix := "stop the brokers and run 'korvet recover', or remove that folder to give the records up"
 		if d.Redis.Peers.Enabled() { // its Redis stops with its brokers
-			fix = "follow 'In a replicated cluster' in docs/guides/recovering.md, or remove that folder to give the records up"
+			fix = "follow 'korvet docs guides/recovering#in-a-replicated-cluster', or remove that folder to give the records up"
 		}
 		if t.Conflict != recovery.NoConflict {
-			fix = "follow 'A log that restarted at offset 0' in docs/guides/recovering.md"
+			fix = "follow 'korvet docs guides/recovering#a-log-that-restarted-at-offset-0'"
 		}
 		switch t.Conflict {
 		case recovery.LaterTopic:

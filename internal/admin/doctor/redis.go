@@ -19,7 +19,7 @@ import (
 
 // RedisFix is the advice for a Redis that cannot be reached or examined.
 const RedisFix = "make sure that this Redis is running and writable, that korvet.redis.* names it, " +
-	"and that korvet's user may run the commands in docs/reference/redis.md"
+	"and that korvet's user may run the commands in 'korvet docs reference/redis'"
 
 func (d diagnosis) redis(ctx context.Context) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)

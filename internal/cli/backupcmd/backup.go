@@ -49,7 +49,7 @@ func New(e *process.Env) *cobra.Command {
 
 // subcommand adds the common flags, and the argument that names the backups' location.
 func (f *backupFlags) subcommand(cmd *cobra.Command) *cobra.Command {
-	cmd.Long += "\n\nLOCATION is a directory, or a URL such as s3://bucket/prefix. See docs/guides/backup.md." + settings.Help
+	cmd.Long += "\n\nLOCATION is a directory, or a URL such as s3://bucket/prefix. See 'korvet docs guides/backup'." + settings.Help
 	cmd.Annotations = settings.Annotation
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		f.store.Location = strings.Join(args, " ")

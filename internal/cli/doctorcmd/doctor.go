@@ -106,7 +106,7 @@ func (f *doctorFlags) loadSettings(e *process.Env, asClient bool) (_ *config.Con
 		return nil, append(findings, check.Fail(err.Error(), asBroker))
 	case err != nil:
 		return nil, append(findings,
-			check.Fail(err.Error(), "correct the settings; docs/reference/settings.md lists them"))
+			check.Fail(err.Error(), "correct the settings; 'korvet docs reference/settings' lists them"))
 	}
 
 	if !asClient {

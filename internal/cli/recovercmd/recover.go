@@ -39,7 +39,7 @@ recovery file into an empty Redis. The records stay in the tables. Brokers and w
 running, and resume afterwards; stop all others first. The command can be interrupted and run again. If Redis has
 conflicting data, it changes nothing and exits with 1.
 
-Records that were not copied to a table cannot be restored. See docs/guides/recovering.md.` + settings.Help,
+Records that were not copied to a table cannot be restored. See 'korvet docs guides/recovering'.` + settings.Help,
 		Example: `  korvet recover --config korvet.yml --dry-run
   korvet recover --config korvet.yml`,
 		Args:        usage.NoArgs,

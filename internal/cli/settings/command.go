@@ -21,7 +21,7 @@ var Annotation = map[string]string{AnnotationKey: "yes"}
 const Help = `
 
 Every setting can also be given as a flag, such as --korvet.broker.port=9093. 'korvet config' lists them, and
-docs/reference/settings.md explains them.`
+'korvet docs reference/settings' explains them.`
 
 // Command completes a command that changes something in Redis with a broker's settings.
 func Command(e *process.Env, cmd *cobra.Command, run func(context.Context, *config.Config) error) *cobra.Command {

@@ -36,7 +36,8 @@ func New(e *process.Env) *cobra.Command {
 		Use:   "upgrade",
 		Short: "Raise the storage format, which enables the features of this version",
 		Long: `Raise the storage format of an existing installation. Update all brokers and workers first; they may keep running.
-No records are rewritten. Older versions cannot start afterwards, and there is no way back: docs/guides/upgrading.md.
+No records are rewritten. Older versions cannot start afterwards, and there is no way back.
+See 'korvet docs guides/upgrading'.
 The command may be repeated. Exit code 1: a broker or worker is too old.` + eitherway.Help + settings.Help,
 		Example: `  korvet upgrade --dry-run
   korvet upgrade -b broker:9092

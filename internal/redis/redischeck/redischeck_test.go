@@ -154,10 +154,10 @@ func TestEachFaultIsReportedWithItsRemedy(t *testing.T) {
 		"slow free":           {info("lazyfree_pending_objects", "20000"), "lazyfree", Warning, ""},
 		"another writer": {func(f *Facts, _ *Use) {
 			f.Users[1].MayAppend = true
-		}, "users", Warning, "docs/reference/redis.md"},
+		}, "users", Warning, "'korvet docs reference/redis'"},
 		"no password": {func(f *Facts, _ *Use) {
 			f.Users[0].NoPassword = true
-		}, "users", Warning, "docs/reference/redis.md"},
+		}, "users", Warning, "'korvet docs reference/redis'"},
 		"hidden users": {func(f *Facts, _ *Use) { f.UsersErr = rueidis.Nil }, "users", OK, ""},
 		"hidden settings": {func(f *Facts, _ *Use) {
 			f.Config, f.ConfigErr = nil, rueidis.Nil

@@ -56,7 +56,7 @@ func (f *Facts) readUsers(ctx context.Context, client rueidis.Client, namespace 
 // users reports whether other users may write to the streams.
 func users(f Facts, u Use) []Finding {
 	why := "other Redis clients can insert or delete records"
-	cure := "give korvet its own user, and keep other users from its keys: the ACL rules are in docs/reference/redis.md"
+	cure := "give korvet its own user, and keep other users from its keys: the ACL rules are in 'korvet docs reference/redis'"
 	if !u.Messages {
 		return nil
 	}

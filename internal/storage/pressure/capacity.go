@@ -41,5 +41,5 @@ func (c Capacity) Notice() string {
 		room = humanize.IBytes(uint64(c)) + " of " + room
 	}
 	return "without an object store, topics have no tables, and together they must fit in " + room +
-		"; to hold more, set korvet.storage.remote.path (see docs/guides/own-store.md)"
+		"; to hold more, set korvet.storage.remote.path (see 'korvet docs guides/own-store')"
 }

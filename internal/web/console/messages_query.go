@@ -31,7 +31,7 @@ func messageParams() []param {
 		{"value", "string", "Text that the value, or its decoded form, must contain."},
 		{"header", "string", "Text that a header, written as name=value, must contain."},
 		{"ignore_case", "boolean", "Lets key, value and header ignore upper and lower case."},
-		{"filter", "string", "A condition on fields, such as `value.total > 100`; see docs/reference/filters.md."},
+		{"filter", "string", "A condition on fields, such as `value.total > 100`; see 'korvet docs reference/filters'."},
 		{"fields", "string", "Up to 16 fields to add to each record, such as `value.total, headers.source`."},
 		{"filter_fields", "boolean", "Also adds the fields that the filter names, up to 16 in all."},
 		{"follow", "boolean", "Waits for new records for 20 seconds. The default of from is then end."},

@@ -1581,7 +1581,7 @@ paths:
         - {description: 'Text that the value, or its decoded form, must contain.', in: query, name: value, schema: {type: string}}
         - {description: 'Text that a header, written as name=value, must contain.', in: query, name: header, schema: {type: string}}
         - {description: 'Lets key, value and header ignore upper and lower case.', in: query, name: ignore_case, schema: {type: boolean}}
-        - {description: 'A condition on fields, such as `value.total > 100`; see docs/reference/filters.md.', in: query, name: filter, schema: {type: string}}
+        - {description: 'A condition on fields, such as `value.total > 100`; see ''korvet docs reference/filters''.', in: query, name: filter, schema: {type: string}}
         - {description: 'Up to 16 fields to add to each record, such as `value.total, headers.source`.', in: query, name: fields, schema: {type: string}}
         - {description: 'Also adds the fields that the filter names, up to 16 in all.', in: query, name: filter_fields, schema: {type: boolean}}
         - {description: Waits for new records for 20 seconds. The default of from is then end., in: query, name: follow, schema: {type: boolean}}
@@ -1653,7 +1653,7 @@ paths:
         - {description: 'Text that the value, or its decoded form, must contain.', in: query, name: value, schema: {type: string}}
         - {description: 'Text that a header, written as name=value, must contain.', in: query, name: header, schema: {type: string}}
         - {description: 'Lets key, value and header ignore upper and lower case.', in: query, name: ignore_case, schema: {type: boolean}}
-        - {description: 'A condition on fields, such as `value.total > 100`; see docs/reference/filters.md.', in: query, name: filter, schema: {type: string}}
+        - {description: 'A condition on fields, such as `value.total > 100`; see ''korvet docs reference/filters''.', in: query, name: filter, schema: {type: string}}
         - {description: 'Up to 16 fields to add to each record, such as `value.total, headers.source`.', in: query, name: fields, schema: {type: string}}
         - {description: 'Also adds the fields that the filter names, up to 16 in all.', in: query, name: filter_fields, schema: {type: boolean}}
         - {description: Waits for new records for 20 seconds. The default of from is then end., in: query, name: follow, schema: {type: boolean}}

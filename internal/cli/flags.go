@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/korvet-io/korvet/internal/cli/connection"
+	"github.com/korvet-io/korvet/internal/cli/usage"
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
@@ -45,6 +46,22 @@ func takesPath(f *pflag.Flag) bool {
 	_, readsItself := f.Value.(connection.CommandConfigFlag)
 	name, _ := pflag.UnquoteUsage(f)
 	return !readsItself && (name == "file" || name == "directory")
+}
+
+// checkTimeout refuses a --timeout that would expire at once. A command that gives 0 a meaning says so in the flag's help.
+func checkTimeout(flags *pflag.FlagSet) error {
+	timeout, err := flags.GetDuration("timeout")
+	if err != nil || timeout > 0 { // The only error is that the command has no such flag.
+		return nil
+	}
+
+	switch {
+	case !strings.Contains(flags.Lookup("timeout").Usage, "; 0 means "):
+		return usage.Errorf("--timeout must be greater than 0")
+	case timeout < 0:
+		return usage.Errorf("--timeout must not be negative")
+	}
+	return nil
 }
 
 // normalizedFlag rewrites a value into the form that pflag reads correctly.

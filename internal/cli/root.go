@@ -134,6 +134,10 @@ func newRoot(e *process.Env) *cobra.Command {
 				name, _, _ := strings.Cut(e.Settings[0], "=") // the value may be a password
 				return usage.Errorf("%s takes no settings: remove %s", cmd.CommandPath(), name)
 			}
+			if err := checkTimeout(cmd.Flags()); err != nil {
+				return err
+			}
+
 			warnOfRepeatedFlags(e, cmd.Flags())
 			connection.ResolveAll(e, cmd.Flags())
 

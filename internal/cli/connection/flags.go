@@ -222,9 +222,6 @@ func (f *Flags) Connect(ctx context.Context, clientID string, more ...kgo.Opt) (
 func (f *Flags) WithClient(
 	ctx context.Context, clientID string, timeout time.Duration, use func(context.Context, *kgo.Client) error,
 ) error {
-	if timeout <= 0 {
-		return usage.ErrNoTimeout
-	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	client, err := f.Connect(ctx, clientID)

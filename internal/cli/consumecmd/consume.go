@@ -97,7 +97,7 @@ func (f *consumeFlags) define(flags *pflag.FlagSet) {
 	f.registry.ForRecords = true
 	f.filter.Define(flags)
 	flags.DurationVar(&f.timeout, "timeout", 0,
-		"stop after this time, with an error if --num or --exit-at-end was not reached")
+		"stop after this time, with an error if --num or --exit-at-end was not reached; 0 means no limit")
 }
 
 // maxTopics bounds memory and connections: each topic has its own buffer and client.

@@ -53,9 +53,6 @@ to be running. Run it as the broker's user then.` + settings.Help,
 		Args:        usage.NoArgs,
 		Annotations: settings.Annotation,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if f.timeout <= 0 {
-				return usage.ErrNoTimeout
-			}
 			return f.run(cmd.Context(), e)
 		},
 	}

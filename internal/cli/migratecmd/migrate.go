@@ -95,7 +95,7 @@ func (f *migrateFlags) define(cmd *cobra.Command) {
 		"with --cutover, or --status --keep-offsets: skip groups that have members")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 5*time.Minute,
-		"with --cutover: how long to wait until the producers have stopped")
+		"with --cutover: how long to wait until the producers have stopped; 0 means one check")
 }
 
 // validate checks the flags and returns the settings to change.
@@ -129,8 +129,8 @@ func (f *migrateFlags) validate(changed func(string) bool, warn func(string)) (m
 	case (changed("quiet") || f.skipActive) && !f.cutover && !foreseesCutover:
 		return nil, errors.New("--quiet and --skip-active-groups apply only to --cutover, and to --status with " +
 			"--keep-offsets")
-	case f.quiet < 0 || f.timeout < 0:
-		return nil, errors.New("--quiet and --timeout must not be negative")
+	case f.quiet < 0:
+		return nil, errors.New("--quiet must not be negative")
 	}
 	return cmdline.ParseTopicConfigs(f.configs, warn)
 }

@@ -64,9 +64,6 @@ func (f *schemasFlags) bind(
 		if len(args) < least || len(args) > most || blank {
 			return usage.Errorf("the command is: korvet schemas %s", cmd.Use)
 		}
-		if f.timeout <= 0 {
-			return usage.ErrNoTimeout
-		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 		defer cancel()
 		registry, err := f.registry.Open(ctx, e, &f.connection)

@@ -56,9 +56,6 @@ The command may be repeated. Exit code 1: a broker or worker is too old.` + eith
 }
 
 func (f *upgradeFlags) run(ctx context.Context, e *process.Env) error {
-	if f.timeout <= 0 {
-		return usage.ErrNoTimeout
-	}
 	defer progress.Start(e, "waiting for brokers and workers").Stop()
 
 	result, err := eitherway.Work[direct.Upgraded]{

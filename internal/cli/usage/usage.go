@@ -23,9 +23,6 @@ func Errorf(format string, args ...any) error { return usageError{fmt.Errorf(for
 // IsError reports whether err is or wraps a result of Error.
 func IsError(err error) bool { return errors.As(err, new(usageError)) }
 
-// ErrNoTimeout refuses --timeout 0 for a command that needs a time limit.
-var ErrNoTimeout = Errorf("--timeout must be greater than 0")
-
 // NoArgs refuses positional arguments, and suggests a similar subcommand.
 func NoArgs(cmd *cobra.Command, args []string) error {
 	if err := cobra.NoArgs(cmd, args); err != nil {

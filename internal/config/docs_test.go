@@ -34,7 +34,7 @@ const settingsHead = `# Settings
 
 ## Main settings
 
-Most installations need only these. The [checklist for production](../guides/production.md) helps you to choose their values, and the later sections list every setting in full. Topics have [settings of their own](topic-settings.md).
+Most installations need only these 25. The [checklist for production](../guides/production.md) helps you to choose their values, and the later sections list every setting in full. Topics have [settings of their own](topic-settings.md).
 `
 
 const settingsSyntax = `

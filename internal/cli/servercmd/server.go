@@ -24,21 +24,25 @@ its own if none is running.
 With --ephemeral it is a broker for tests, on loopback. Its own Redis and its tables end with it, and it prints its
 addresses as one line of JSON when it is ready. With --korvet.broker.port=0 it takes free ports.
 
-The settings that are needed most:
-  --korvet.broker.port=9092           the port for Kafka clients
-  --korvet.broker.advertised-host=H   the name by which clients on other machines reach this broker
-  --korvet.http.port=8080             the port of the console, the schema registry and the catalog
-  --korvet.redis.uri=URI              a Redis to use instead of the broker's own
-  --korvet.redis.data-dir=DIR         the directory of the broker's own Redis
-  --korvet.storage.remote.path=URI    the bucket or directory for tables
-  --korvet.broker.id=0                unique among the brokers of a cluster
-  --korvet.peers=A,B,C                the machines of a replicated cluster
-  --korvet.peer-secret-file=FILE      the secret that those machines share
-  --korvet.memory-budget=1GB          the broker's memory, without Redis's`
+The settings that are needed most:`
+
+// mainSettingsHelp returns a line for each main setting that has an example.
+func mainSettingsHelp() string {
+	var help strings.Builder
+	for _, group := range config.MainSettings() {
+		for _, setting := range group.Settings {
+			if setting.Example != "" {
+				flag := "--" + setting.Name + "=" + setting.Example
+				fmt.Fprintf(&help, "\n  %-35s %s", flag, strings.ReplaceAll(setting.Meaning, "`", ""))
+			}
+		}
+	}
+	return help.String()
+}
 
 // New returns korvet server.
 func New(e *process.Env) *cobra.Command {
-	cmd := newProcess(e, "server", "Run a broker", serverHelp)
+	cmd := newProcess(e, "server", "Run a broker", serverHelp+mainSettingsHelp())
 	flags := cmd.Flags()
 	ephemeral := flags.Bool("ephemeral", false, "run a broker for tests, whose data ends with it")
 	removeLeftovers := flags.Bool(tempdir.CleanupFlag, false, "clean up after ephemeral brokers that were killed")

@@ -124,7 +124,8 @@ func newRoot(e *process.Env) *cobra.Command {
 		Example: `  korvet init laptop
   korvet server &
   echo hello | korvet produce greetings
-  korvet consume greetings --from-beginning`,
+  korvet consume greetings --from-beginning
+  korvet docs getting-started`,
 		Version:       version.String(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -162,36 +163,45 @@ func addCommands(root *cobra.Command, e *process.Env) {
 	topics := topicscmd.New(e)
 	topics.AddCommand(producecmd.New(e), consumecmd.New(e)) // rpk has them here
 
-	root.AddCommand(
-		aclscmd.New(e),
-		backupcmd.New(e),
-		certificatescmd.New(e),
-		clustercmd.New(e),
-		configcmd.New(e),
-		consumecmd.New(e),
-		consumecmd.NewGet(e),
-		democmd.New(e),
-		docscmd.New(e),
-		doctorcmd.New(e),
-		duckdbcmd.New(e),
-		groupscmd.New(e),
-		initcmd.New(e),
-		migratecmd.New(e),
-		producecmd.New(e),
-		profilecmd.New(e),
-		recovercmd.New(e),
-		rediscmd.New(e),
-		schemascmd.New(e),
-		servercmd.New(e),
-		servercmd.NewHealthcheck(e),
-		servercmd.NewWorker(e),
-		sqlcmd.New(e),
-		tablescmd.New(e),
-		topics,
-		upgradecmd.New(e),
-		userscmd.New(e),
-		newVersion(e),
-	)
+	addGroup(root, "Start and run",
+		democmd.New(e), initcmd.New(e), servercmd.New(e), servercmd.NewWorker(e), servercmd.NewHealthcheck(e),
+		configcmd.New(e))
+	addGroup(root, "Topics and records",
+		topics, producecmd.New(e), consumecmd.New(e), consumecmd.NewGet(e), groupscmd.New(e), schemascmd.New(e),
+		migratecmd.New(e))
+	addGroup(root, "Tables and SQL", sqlcmd.New(e), tablescmd.New(e), duckdbcmd.New(e))
+	addGroup(root, "Access", profilecmd.New(e), userscmd.New(e), aclscmd.New(e), certificatescmd.New(e))
+	addGroup(root, "Operation",
+		doctorcmd.New(e), clustercmd.New(e), rediscmd.New(e), backupcmd.New(e), recovercmd.New(e), upgradecmd.New(e))
+
+	const help = "Help"
+	addGroup(root, help, docscmd.New(e), newVersion(e))
+	root.SetHelpCommandGroupID(help)
+	root.SetCompletionCommandGroupID(help)
+	addCompletionCommand(root)
+}
+
+// addGroup adds commands that the help lists under one title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
+}
+
+// addCompletionCommand adds cobra's own command, which has no examples.
+func addCompletionCommand(root *cobra.Command) {
+	root.InitDefaultCompletionCmd()
+	for shell, example := range map[string]string{
+		"bash":       "source <(korvet completion bash)",
+		"zsh":        "source <(korvet completion zsh)",
+		"fish":       "korvet completion fish | source",
+		"powershell": "korvet completion powershell | Out-String | Invoke-Expression",
+	} {
+		cmd, _, _ := root.Find([]string{"completion", shell}) // It was just added.
+		cmd.Example = "  " + example
+	}
 }
 
 // flagError reports a mistyped subcommand instead of the flag after it, which is unknown only for that reason.
@@ -224,9 +234,10 @@ func flagHint(cmd *cobra.Command, name string) string {
 
 func newVersion(e *process.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  usage.NoArgs,
+		Use:     "version",
+		Short:   "Print the version",
+		Example: "  korvet version",
+		Args:    usage.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			_, err := fmt.Fprint(e.Out, version.Line())
 			return err

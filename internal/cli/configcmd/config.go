@@ -24,6 +24,8 @@ func New(e *process.Env) *cobra.Command {
 		Long: "Print the effective settings and their sources, with secrets masked. " +
 			"They are those that 'korvet server' would use\n" +
 			"here; for the installed service's, add --config " + settings.ServiceFile + "." + settings.Help,
+		Example: `  korvet config
+  korvet config --config /etc/korvet/korvet.yml | grep redis`,
 		Args:        usage.NoArgs,
 		Annotations: settings.Annotation,
 		RunE: func(*cobra.Command, []string) error {

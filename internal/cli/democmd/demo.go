@@ -36,6 +36,9 @@ the view shows them being reconciled into the table and collected.
 With --machines 3, it starts a replicated cluster as three processes with consecutive ports. It kills and revives one at
 a time, every other time the primary, and shows their roles and whether every acknowledged record is read. Each run
 begins empty, and deletes its data unless it fails.`,
+		Example: `  korvet demo
+  korvet demo --rate 500 --kafka-port 0 --http-port 0
+  korvet demo --machines 3`,
 		Args: usage.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			// Nobody has asked for the default port, so it must not keep the demo from starting.

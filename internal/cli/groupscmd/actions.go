@@ -19,6 +19,8 @@ func (f *groupsFlags) addActions(parent *cobra.Command) {
 		Use: "describe GROUP...", Short: "Show offsets and lag, members or state", Selected: &f.describe,
 		Names: &f.groups,
 		Flags: "group all-groups members offsets state verbose",
+		Example: `  korvet groups describe billing
+  korvet groups describe --all-groups --members`,
 	}, {
 		Use: "alter GROUP...", Aliases: []string{"reset-offsets"}, Short: "Reset committed offsets",
 		Selected: &f.resetOffsets, Names: &f.groups,
@@ -28,11 +30,13 @@ func (f *groupsFlags) addActions(parent *cobra.Command) {
 		Example: "  korvet groups alter billing --topic orders:0,1 --by-duration 2h --execute",
 	}, {
 		Use: "delete GROUP...", Short: "Delete groups that have no members", Selected: &f.delete, Names: &f.groups,
-		Flags: "group all-groups",
+		Flags:   "group all-groups",
+		Example: "  korvet groups delete billing",
 	}, {
 		Use: "delete-offsets GROUP --topic TOPIC", Short: "Delete a group's offsets for topics that it no longer reads",
 		Selected: &f.deleteOffsets, Names: &f.groups,
-		Flags: "group topic",
+		Flags:   "group topic",
+		Example: "  korvet groups delete-offsets billing --topic orders",
 	}} {
 		a.AddTo(parent)
 	}

@@ -49,6 +49,8 @@ func oneProfile(cmd *cobra.Command, args []string) error {
 func newUse(e *process.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "use NAME|" + profiles.None, Short: "Choose the current profile", Args: oneProfile,
+		Example: `  korvet profile use prod
+  korvet profile use none`,
 		RunE: func(_ *cobra.Command, args []string) error { return useProfile(e, args[0]) },
 	}
 }
@@ -79,7 +81,10 @@ type profileSummary struct {
 }
 
 func newList(e *process.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the profiles", Args: usage.NoArgs}
+	cmd := &cobra.Command{
+		Use: "list", Aliases: []string{"ls"}, Short: "List the profiles", Args: usage.NoArgs,
+		Example: "  korvet profile list",
+	}
 	asJSON := cmd.Flags().Bool("json", false, "print JSON")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		list, err := listProfiles(e)
@@ -125,7 +130,8 @@ func listProfiles(e *process.Env) ([]profileSummary, error) {
 func newShow(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "show [NAME]", Aliases: []string{"describe", "print"},
-		Short: "Print a profile, by default the current one, with secrets masked",
+		Short:   "Print a profile, by default the current one, with secrets masked",
+		Example: "  korvet profile show prod",
 	}
 	asJSON := cmd.Flags().Bool("json", false, "print JSON")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -161,6 +167,7 @@ func newShow(e *process.Env) *cobra.Command {
 func newDelete(e *process.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "delete NAME", Short: "Delete a profile with its secrets", Args: oneProfile,
+		Example: "  korvet profile delete staging",
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := e.Profiles().Delete(args[0]); err != nil {
 				return err

@@ -119,7 +119,8 @@ func newCheck(e *process.Env) *cobra.Command {
 	var f schemaFileFlags
 	cmd := &cobra.Command{
 		Use: "check SUBJECT FILE", Short: "Check that a schema is compatible with a subject",
-		Long: `Check a schema as register would, and change nothing. Exit code 1: it is invalid or not compatible.`,
+		Long:    `Check a schema as register would, and change nothing. Exit code 1: it is invalid or not compatible.`,
+		Example: "  korvet schemas check orders-value order.avsc",
 	}
 	return f.bind(e, cmd, func(ctx context.Context, r schemas.Registry, subject string, s schemas.Document) error {
 		result, err := r.Check(ctx, subject, s)

@@ -94,6 +94,8 @@ func newList(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list [SUBJECT]", Aliases: []string{"ls"},
 		Short: "List the subjects with their latest version, or all versions of one",
+		Example: `  korvet schemas list
+  korvet schemas list orders-value`,
 	}
 	return f.bind(e, cmd, 0, 1, func(ctx context.Context, r schemas.Registry, args []string) (err error) {
 		var found []sr.SubjectSchema
@@ -123,7 +125,11 @@ func newList(e *process.Env) *cobra.Command {
 
 func newGet(e *process.Env) *cobra.Command {
 	var f schemasFlags
-	cmd := &cobra.Command{Use: "get SUBJECT|--id ID", Short: "Print a schema"}
+	cmd := &cobra.Command{
+		Use: "get SUBJECT|--id ID", Short: "Print a schema",
+		Example: `  korvet schemas get orders-value --version 1
+  korvet schemas get --id 7`,
+	}
 	version := cmd.Flags().String("version", "latest", "the subject's `version`")
 	id := cmd.Flags().Int32("id", 0, "print the schema with this `id`")
 	return f.bind(e, cmd, 0, 1, func(ctx context.Context, r schemas.Registry, args []string) error {
@@ -158,6 +164,7 @@ func newDelete(e *process.Env) *cobra.Command {
 		Use: "delete SUBJECT", Short: "Delete a subject or some of its versions",
 		Long: `Delete a subject or some of its versions. Consumers can still read the schemas by id,
 unless --permanent is set.`,
+		Example: "  korvet schemas delete orders-value --version 1",
 	}
 	versions := cmd.Flags().StringArray("version", nil, "delete only this `version`; repeatable")
 	permanent := cmd.Flags().Bool("permanent", false, "also stop serving the schemas by id")

@@ -43,6 +43,11 @@ func mainSettingsHelp() string {
 // New returns korvet server.
 func New(e *process.Env) *cobra.Command {
 	cmd := newProcess(e, "server", "Run a broker", serverHelp+mainSettingsHelp())
+	cmd.Example = `  korvet server
+  korvet server --config /etc/korvet/korvet.yml
+  korvet server --korvet.redis.uri=redis://redis.internal:6379 --korvet.broker.port=9093
+  korvet server --ephemeral --korvet.broker.port=0`
+
 	flags := cmd.Flags()
 	ephemeral := flags.Bool("ephemeral", false, "run a broker for tests, whose data ends with it")
 	removeLeftovers := flags.Bool(tempdir.CleanupFlag, false, "clean up after ephemeral brokers that were killed")

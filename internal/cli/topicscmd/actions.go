@@ -9,7 +9,8 @@ import (
 func (f *topicsFlags) addActions(parent *cobra.Command) {
 	for _, a := range []cmdline.Action{{
 		Use: "list", Aliases: []string{"ls"}, Short: "List topics", Selected: &f.list,
-		Flags: "long",
+		Flags:   "long",
+		Example: "  korvet topics list --long",
 	}, {
 		Use: "create TOPIC...", Short: "Create topics", Selected: &f.create, Names: &f.topics,
 		Flags:   "topic partitions replication-factor table config if-not-exists",
@@ -27,6 +28,8 @@ func (f *topicsFlags) addActions(parent *cobra.Command) {
 	}, {
 		Use: "delete TOPIC...", Short: "Delete topics and their records", Selected: &f.delete, Names: &f.topics,
 		Flags: "topic if-exists dry-run",
+		Example: `  korvet topics delete orders --dry-run
+  korvet topics delete orders returns --if-exists`,
 	}} {
 		a.AddTo(parent)
 	}

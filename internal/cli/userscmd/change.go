@@ -22,6 +22,7 @@ import (
 // userAction is a subcommand that changes one user.
 type userAction struct {
 	verb, short, done string
+	example           string
 	run               func(context.Context, useradmin.Directory, string, []users.Change) error
 	password          bool   // it reads one
 	skipFlag          string // makes skipError a success
@@ -31,7 +32,7 @@ type userAction struct {
 func (a userAction) command(e *process.Env) *cobra.Command {
 	f := usersFlags{destructive: a.skipError == useradmin.ErrUnknown}
 	var password passwordFlags
-	cmd := &cobra.Command{Use: a.verb + " NAME", Short: a.short}
+	cmd := &cobra.Command{Use: a.verb + " NAME", Short: a.short, Example: a.example}
 	f.define(cmd)
 	skip := cmd.Flags().Bool(a.skipFlag, false, "do nothing if "+a.skipError.Error())
 	if a.password {

@@ -41,12 +41,15 @@ give --config on a broker's machine.`,
 	}
 	cmd.AddCommand(newList(e), newCreateApp(e),
 		userAction{verb: "create", short: "Create a user", done: "Created user", run: useradmin.Create, password: true,
+			example:  "  korvet users create ann --password-stdin < ann.password",
 			skipFlag: "if-not-exists", skipError: useradmin.ErrExists}.command(e),
 		userAction{verb: "set-password", short: "Replace a user's password", done: "Changed the password of user",
 			run: useradmin.Replace, password: true,
+			example:  "  korvet users set-password ann --password-stdin < ann.password",
 			skipFlag: "if-exists", skipError: useradmin.ErrUnknown}.command(e),
 		userAction{verb: "delete", short: "Delete a user and close its connections; its ACLs stay",
 			done: "Deleted user", run: useradmin.Replace,
+			example:  "  korvet users delete ann --if-exists",
 			skipFlag: "if-exists", skipError: useradmin.ErrUnknown}.command(e))
 	return cmd
 }
@@ -146,7 +149,8 @@ func newList(e *process.Env) *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use: "list", Short: "List users and their mechanisms", Args: usage.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.withDirectory(cmd, e, list) },
+		Example: "  korvet users list -b broker:9092 --command-config admin.properties",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return f.withDirectory(cmd, e, list) },
 	}
 	f.define(cmd)
 	return cmd

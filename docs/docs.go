@@ -6,7 +6,7 @@ import (
 	"io/fs"
 )
 
-//go:embed *.md */*
+//go:embed *.md */*.md */*/*.md images
 var files embed.FS
 
 // Files returns the pages and images, with paths such as guides/backup.md.

@@ -126,7 +126,7 @@ func TestYourOwnRedisIsBackedUpOverTheNetwork(t *testing.T) {
 
 			redis.Do("ACL", "SETUSER", "default", "-sync")
 			s.expectFailure("+sync +replconf", "backup", "create", target)
-			s.expectFailure("need another way", "backup", "create", target, "--korvet.storage.local.redis.uri="+other.URI())
+			s.expectFailure("need-another-way", "backup", "create", target, "--korvet.storage.local.redis.uri="+other.URI())
 		})
 	}
 }

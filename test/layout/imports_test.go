@@ -96,11 +96,16 @@ func TestNothingImportsUpwards(t *testing.T) {
 // The table itself must not have a cycle, or "upwards" would mean nothing.
 func TestImportRulesHaveNoCycle(t *testing.T) {
 	table := packageRules(t)
+	checked := map[string]bool{} // the packages below which there is no cycle
 	var visit func(name string, above []string)
 	visit = func(name string, above []string) {
 		if slices.Contains(above, name) {
 			t.Fatalf("a cycle: %s", strings.Join(append(above, name), " -> "))
 		}
+		if checked[name] {
+			return
+		}
+
 		r, ok := table[name]
 		if !ok {
 			t.Errorf("the table allows an import of %s, which is not in it", name)
@@ -108,6 +113,7 @@ func TestImportRulesHaveNoCycle(t *testing.T) {
 		for _, next := range r.imports {
 			visit(next, append(slices.Clone(above), name))
 		}
+		checked[name] = true
 	}
 	for name := range table {
 		visit(name, nil)

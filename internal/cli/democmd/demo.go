@@ -79,8 +79,8 @@ begins empty, and deletes its data unless it fails.`,
 
 // complete checks the flags, and fills in the default directory.
 func complete(f *launch.Options) error {
-	if f.Records < 0 || f.Rate < 0 || f.Timeout < 0 {
-		return usage.Errorf("--records, --rate and --timeout must not be negative")
+	if f.Records < 0 || f.Rate < 0 {
+		return usage.Errorf("--records and --rate must not be negative")
 	}
 	if record.LayoutNamed(f.Layout).String() != f.Layout {
 		return usage.Errorf("--layout must be record, batch or shared, not %q", f.Layout)

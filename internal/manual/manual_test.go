@@ -116,19 +116,19 @@ func TestTheBuiltinContentsHaveEveryPageOnce(t *testing.T) {
 func TestANameMeansOnePage(t *testing.T) {
 	m := sample(t)
 	for name, want := range map[string]string{
-		"guides/backup":           "guides/backup.md",
-		"backup":                  "guides/backup.md",
-		"docs/guides/backup.md":   "guides/backup.md",
-		"commands/backup":         "reference/commands/backup.md",
-		"korvetdown":              "runbooks/KorvetDown.md",
-		"/docs/runbooks/":         "runbooks/README.md",
-		"runbooks/readme.md": "runbooks/README.md",
-		"commands":                "reference/commands/README.md",
-		"start":                   "start.md",
-		"README":                  "README.md",
-		"/docs":                   "README.md",
-		"sql":                     "", // Two pages for users end alike.
-		"ackup":                   "",
+		"guides/backup":         "guides/backup.md",
+		"backup":                "guides/backup.md",
+		"docs/guides/backup.md": "guides/backup.md",
+		"commands/backup":       "reference/commands/backup.md",
+		"korvetdown":            "runbooks/KorvetDown.md",
+		"/docs/runbooks/":       "runbooks/README.md",
+		"runbooks/readme.md":    "runbooks/README.md",
+		"commands":              "reference/commands/README.md",
+		"start":                 "start.md",
+		"README":                "README.md",
+		"/docs":                 "README.md",
+		"sql":                   "", // Two pages for users end alike.
+		"ackup":                 "",
 	} {
 		got := ""
 		if page := m.Find(name); page != nil {

@@ -7,7 +7,7 @@ korvet:
     host: 127.0.0.1
   redis:
     # With `child: true`, korvet runs its own Redis in data-dir, with an append-only file and a memory limit.
-    # With `uri`, it uses yours (see 'korvet docs guides/durability'). Changing from one to the other moves no data.
+    # With `uri`, it uses yours (see 'korvet docs guides/own-redis'). Changing from one to the other moves no data.
     child: true
     data-dir: /var/lib/korvet/data
   storage:

@@ -31,7 +31,7 @@ write_settings() {
 # Releases up to 0.6.0 had a comment that empties Redis if it is followed by editing redis.conf.
 correct_advice() {
   harmful='# Records are as durable as this Redis: turn on appendonly there, and set maxmemory.'
-  safe="# Records are as durable as this Redis. Read 'korvet docs guides/durability' before you edit its redis.conf."
+  safe="# Records are as durable as this Redis. Read 'korvet docs guides/own-redis' before you edit its redis.conf."
   if grep -qsF "$harmful" "$settings"; then
     sed -i --follow-symlinks "s|$harmful|$safe|" "$settings" || true # it may be read-only
   fi

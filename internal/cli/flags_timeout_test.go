@@ -22,7 +22,7 @@ func allCommands(cmd *cobra.Command) []*cobra.Command {
 
 func TestNoTimeoutExpiresAtOnce(t *testing.T) {
 	acceptZero := []string{
-		"consume", "demo", "get", "migrate", "produce", "topics consume", "topics produce", "tables describe",
+		"cluster info", "consume", "demo", "get", "migrate", "produce", "topics consume", "topics produce", "tables describe",
 		"tables erase", "tables list", "tables misfits", "tables repair", "tables rewrite", "tables verify",
 	}
 

@@ -120,7 +120,7 @@ func brokerSettings() []setting {
 		{name: tailCacheName, def: "64MB",
 			field: func(c *Config) any { return &c.Broker.TailCacheBytes }, check: atLeast(0),
 			doc: "Memory for the cache of recently appended and read batches, across all partitions. If this is not " +
-				"set, the cache also [borrows idle memory](../guides/memory.md#the-batch-cache)."},
+				"set, the cache also [borrows idle memory](capacity.md#the-batch-cache)."},
 		{name: "korvet.broker.read-ahead-answers", def: "16",
 			field: func(c *Config) any { return &c.Broker.ReadAheadAnswers }, check: between(0, 10_000),
 			doc: "Maximum Fetch responses read ahead for lagging consumers. A response counts once per 2 MiB. " +
@@ -152,7 +152,7 @@ func brokerSettings() []setting {
 			doc: "Default partition count of new topics."},
 		{name: "korvet.broker.min-insync-replicas", def: "1",
 			field: func(c *Config) any { return &c.Broker.MinInsyncReplicas }, check: between(1, 101),
-			doc: "Default [`min.insync.replicas`](../guides/durability.md#replicas) of all topics. " +
+			doc: "Default [`min.insync.replicas`](redis-servers.md#replicas) of all topics. " +
 				"With `korvet.peers`, it defaults to a majority of the machines, which every write needs."},
 		{name: "korvet.broker.lease-duration", def: "3s",
 			field: func(c *Config) any { return &c.Broker.LeaseDuration }, check: between(500, 600_000),
@@ -189,7 +189,7 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 		{name: "timeout", def: "1m", field: func(c *Config) any { return &of(c).Timeout }, check: atLeast(10),
 			doc: "How long a command may take before its connection is closed."},
 		{name: "replicas", def: "-1", field: func(c *Config) any { return &of(c).Replicas }, check: between(-1, 100),
-			doc: "Number of [replicas](../guides/durability.md#replicas) of each primary. -1 means that korvet " +
+			doc: "Number of [replicas](redis-servers.md#replicas) of each primary. -1 means that korvet " +
 				"counts them. With 0, nothing waits for replicas."},
 		{name: "circuit-breaker.enabled", def: "true", field: func(c *Config) any { return &of(c).CircuitBreaker },
 			doc: "Fails requests immediately while Redis is down."},
@@ -198,11 +198,11 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 			doc: "Longest pause between attempts to reconnect."},
 		{name: "data-dir", field: func(c *Config) any { return &of(c).DataDir },
 			doc: "Data directory of the child Redis, which starts if no Redis is configured and none on localhost:6379 " +
-				"[takes precedence](../guides/installing.md#running-a-broker). " +
+				"[takes precedence](processes.md#without-settings). " +
 				"The default is `korvet/server` in the user's data directory."},
 		{name: "child-maxmemory", def: "0",
 			field: func(c *Config) any { return &of(c).ChildMaxMemory }, check: atLeast(0),
-			doc: "`maxmemory` of a child Redis. 0 means a [part of the available memory](../guides/memory.md#the-machine)."},
+			doc: "`maxmemory` of a child Redis. 0 means a [part of the available memory](capacity.md#the-machine)."},
 	}
 	if parent != "" {
 		rows = rows[:len(rows)-2] // one child Redis holds both metadata and messages

@@ -35,7 +35,7 @@ func catalogSettings() []setting {
 		{name: group + "type", def: "korvet",
 			field: func(c *Config) any { return &of(c).Type }, check: oneOf("korvet", "rest", "sql", "glue", "hive"),
 			doc: "`korvet` keeps table metadata in the store. `rest`, `sql`, `glue` and `hive` select an [external " +
-				"catalog](../guides/table-maintenance.md#external-catalogs). " +
+				"catalog](engines.md#external-catalogs). " +
 				"It must be the same on every broker and worker, and must not change while tables exist."},
 		{name: group + "uri", field: func(c *Config) any { return &of(c).URI }, secret: true,
 			doc: "Address of the external catalog: `http://host:8181` (rest), `sqlite:///file`, " +
@@ -49,18 +49,18 @@ func catalogSettings() []setting {
 			doc: "Timeout of one request to an external catalog. The next copy or fetch retries it."},
 		{name: group + "delete-files", def: "true", field: func(c *Config) any { return &of(c).DeleteFiles },
 			doc: "Deletes expired and orphan files of tables in an [external " +
-				"catalog](../guides/table-maintenance.md#external-catalogs). Turn it off if catalog branches or " +
+				"catalog](engines.md#external-catalogs). Turn it off if catalog branches or " +
 				"another catalog may reference them. `gc.enabled=false` does the same for one table."},
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
 			doc: "Serves an Iceberg REST catalog at `/iceberg` on the HTTP port. " +
-				"It requires a remote tier. See [querying](../guides/querying.md)."},
+				"It requires a remote tier. See [query engines](../guides/engines.md)."},
 		{name: group + "token", field: func(c *Config) any { return &of(c).Token }, secret: true,
 			doc: "Shared bearer token of the REST catalog. Without it or " +
 				"[authentication](authentication.md#the-http-port), " +
 				"anyone who can reach the HTTP port may use the catalog."},
 		{name: group + "serve-files", def: "auto",
 			field: func(c *Config) any { return &of(c).ServeFiles }, check: oneOf("auto", "always", "true", "false"),
-			doc: "Serves the tables' files to [engines without access to the store](../guides/querying.md#from-another-machine). " +
+			doc: "Serves the tables' files to [engines without access to the store](../guides/engines.md#from-another-machine). " +
 				"With `auto`, an [upgraded cluster](tables.md#served-files) serves no bucket, and a directory only to machines " +
 				"that could already read its records. `always` lifts both rules, `true` the second, and `false` serves no engine."},
 		{name: group + "read-only", def: "false", field: func(c *Config) any { return &of(c).ReadOnly },
@@ -78,7 +78,7 @@ func catalogSettings() []setting {
 			doc: "Time allowed for comparing a commit's rows before it gets 409. A retry resumes the comparison."},
 		{name: group + "live-max-bytes", def: "256MB",
 			field: func(c *Config) any { return &of(c).LiveMaxBytes }, check: between(1<<20, 64<<30),
-			doc: "Uncopied records, uncompressed, above which a [live table](../guides/querying.md#live-tables) waits " +
+			doc: "Uncopied records, uncompressed, above which a [live table](../concepts/tables.md#live-tables) waits " +
 				"for a copy. It requests one at a quarter of this."},
 		{name: group + "vended.enabled", def: "false", field: func(c *Config) any { return &of(c).Vended.Enabled },
 			doc: "Sends engines the S3 endpoint, region, path style and any vended keys with each table."},

@@ -29,7 +29,7 @@ func childSettings() []setting {
 		{name: "korvet.redis.child-disk-reserve", def: "256MB",
 			field: func(c *Config) any { return &c.Redis.ChildDiskReserve }, check: atLeast(0),
 			doc: "Free space on the disk of `korvet.redis.data-dir` below which " +
-				"[records are refused](../guides/memory.md#when-the-disk-is-full). It counts as at most an eighth of " +
+				"[records are refused](../runbooks/KorvetDiskNearlyFull.md). It counts as at most an eighth of " +
 				"the disk. 0 turns the check off."},
 	}
 }

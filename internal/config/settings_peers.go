@@ -36,7 +36,7 @@ func peerSettings() []setting {
 				"commas and in the same order everywhere. The default port is 9093. A broker whose id is a position in " +
 				"the list, counting from 0, runs one of the Redis servers."},
 		{name: peerSecretName, field: func(c *Config) any { return &c.Redis.Peers.SecretFile },
-			doc: "File with the [secret](../guides/replicated.md#the-secret) that `korvet.peers` requires. " +
+			doc: "File with the [secret](../guides/changing-machines.md#the-secret) that `korvet.peers` requires. " +
 				"Changes apply without a restart."},
 	}
 }

@@ -21,7 +21,7 @@ func recoveryFileSettings() []setting {
 	return []setting{
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
 			doc: "Writes topics, settings, ACLs, quotas and committed offsets to the " +
-				"[recovery file](../guides/recovering.md#the-recovery-file) in the object store. " +
+				"[recovery file](recovery.md#the-recovery-file) in the object store. " +
 				"If false, existing recovery files are ignored too."},
 		{name: group + "interval", def: "30s", field: func(c *Config) any { return &of(c).Interval },
 			check: between(100, 300_000),

@@ -37,7 +37,7 @@ type RedisTLS struct {
 func redisTopologySettings(of func(*Config) *Redis) []setting {
 	return []setting{
 		{name: "cluster", def: "false", field: func(c *Config) any { return &of(c).Cluster },
-			doc: "Uses [Redis Cluster](../guides/durability.md#redis-cluster). `uri` may then list several nodes, separated by commas."},
+			doc: "Uses [Redis Cluster](../guides/own-redis.md#redis-cluster). `uri` may then list several nodes, separated by commas."},
 		{name: "sentinel.master", field: func(c *Config) any { return &of(c).Sentinel.Master },
 			doc: "Name under which Sentinel monitors the primary. `uri` then supplies only credentials, " +
 				"database and TLS."},
@@ -50,11 +50,11 @@ func redisTopologySettings(of func(*Config) *Redis) []setting {
 			doc:  "Password on the Sentinels."},
 		{name: "min-replicas", def: "-1",
 			field: func(c *Config) any { return &of(c).MinReplicas }, check: between(-1, 100),
-			doc: "Fewest [replicas](../guides/durability.md#replicas) that must have any acknowledged write. " +
+			doc: "Fewest [replicas](redis-servers.md#replicas) that must have any acknowledged write. " +
 				"-1 means those that make a majority with the primary."},
 		{name: "wait-aof", def: "false", field: func(c *Config) any { return &of(c).WaitAOF },
 			doc: "Acknowledges `acks=all` and metadata changes only when they are [synced to the " +
-				"AOF](../guides/durability.md#waiting-for-the-disk). It requires Redis 7.2."},
+				"AOF](redis-servers.md#waiting-for-the-disk). It requires Redis 7.2."},
 		{name: "tls", def: "false", field: func(c *Config) any { return &of(c).TLS.Enabled },
 			doc: "Connects to Redis and its Sentinels with TLS, as a `rediss://` URI does."},
 		{name: "trust-cert-file", field: func(c *Config) any { return &of(c).TLS.TrustCertFile },

@@ -158,7 +158,7 @@ func httpSecuritySettings() []setting {
 		setting{name: httpGroup + "token-lifetime", def: "1h",
 			field: func(c *Config) any { return &c.Login.TokenLifetime }, check: atLeast(1000),
 			doc: "Lifetime of the access tokens that query engines get for a user's name and password. " +
-				"Their keys for [served tables](../guides/querying.md#from-another-machine) last at least as long."})
+				"Their keys for [served tables](../guides/engines.md#from-another-machine) last at least as long."})
 }
 
 func saslMechanisms(v any) string {

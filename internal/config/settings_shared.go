@@ -20,7 +20,7 @@ func sharedSettings() []setting {
 	return []setting{
 		{name: group + "flush-interval", def: "250ms",
 			field: func(c *Config) any { return &of(c).FlushInterval }, check: between(1, 10_000),
-			doc: "How long batches of [shared topics](../guides/layouts.md) are gathered into one L0 object. " +
+			doc: "How long batches of [shared topics](../concepts/layouts.md#the-shared-layout) are gathered into one L0 object. " +
 				"A shorter time lowers produce latency and costs more PUTs."},
 		{name: group + "object-bytes", def: "8MB",
 			field: func(c *Config) any { return &of(c).ObjectBytes }, check: between(1<<10, 256<<20),
@@ -28,7 +28,7 @@ func sharedSettings() []setting {
 		{name: group + "inline-bytes", def: "256MB",
 			field: func(c *Config) any { return &of(c).InlineBytes }, check: atLeast(0),
 			doc: "Memory of each Redis primary, and at most 40 % of its `maxmemory`, up to which shared topics store " +
-				"[small batches inline](../guides/layouts.md#inline-batches) when waiting for uploads would limit " +
+				"[small batches inline](../concepts/layouts.md#inline-batches) when waiting for uploads would limit " +
 				"their producer. 0 sends every batch to L0. Use one value for all brokers and workers."},
 		{name: group + "upload-timeout", def: "10s",
 			field: func(c *Config) any { return &of(c).UploadTimeout }, check: between(100, 600_000),

@@ -30,7 +30,7 @@ func transactionSettings() []setting {
 		{name: "korvet.broker.max-transactional-ids", def: "100000",
 			field: func(c *Config) any { return &c.Transactions.MaxIDs }, check: between(0, math.MaxInt32),
 			doc: "Maximum number of transactional ids in the cluster. A further one replaces an [old single-use " +
-				"id](../guides/groups.md#flink), or gets POLICY_VIOLATION."},
+				"id](groups.md#flink), or gets POLICY_VIOLATION."},
 		{name: "korvet.broker.max-open-transactions", def: "10000",
 			field: func(c *Config) any { return &c.Transactions.MaxOpen }, check: between(0, math.MaxInt32),
 			doc: "Maximum number of open transactions in the cluster. A further one gets POLICY_VIOLATION."},

@@ -21,7 +21,7 @@ func upkeepSettings() []setting {
 		{name: group + "snapshot-max-age", def: "120h",
 			field: func(c *Config) any { return &of(c).SnapshotMaxAge }, check: between(hour, year),
 			doc: "How long snapshots are kept. The table property `history.expire.max-snapshot-age-ms` overrides " +
-				"it. See [table maintenance](../guides/table-maintenance.md)."},
+				"it. See [table maintenance](tables.md#maintenance)."},
 		{name: group + "snapshot-min-count", def: "10",
 			field: func(c *Config) any { return &of(c).SnapshotMinCount }, check: between(1, 1000),
 			doc: "Number of snapshots kept regardless of age. " +

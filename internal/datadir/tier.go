@@ -85,7 +85,7 @@ func (t localTier) checkKept(c *config.Config) error {
 	case !c.MayTierInDataDir() && path != t.location():
 		return fmt.Errorf("topics have tables in %s, which these settings do not use: remove %s and "+
 			"korvet.storage.remote.use-data-dir, or first run 'korvet tables move' with --finish; "+
-			"see 'korvet docs guides/tiered-storage#moving-to-another-store'",
+			"see 'korvet docs guides/moving-tables'",
 			t.dir, backend.RemotePathSetting)
 	}
 	return nil

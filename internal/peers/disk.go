@@ -65,7 +65,7 @@ func openDisk(dataDir string, id, size int) (*disk, error) {
 		return nil, fmt.Errorf("%s belongs to the machine with korvet.broker.id=%d, not %d", dataDir, s.ID, id)
 	case len(s.Record.State.Members) != size:
 		return nil, fmt.Errorf("%s belongs to a cluster of %d machines, but korvet.peers lists %d: "+
-			"see 'korvet docs guides/replicated#changing-the-machines'", dataDir, len(s.Record.State.Members), size)
+			"see 'korvet docs guides/changing-machines'", dataDir, len(s.Record.State.Members), size)
 	}
 	d.current = s
 	if _, err := os.Stat(filepath.Join(d.dir, raftFile)); err == nil && s.Cluster != "" {

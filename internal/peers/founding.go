@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-const lossOfMostAdvice = "see 'korvet docs guides/replicated#after-the-loss-of-most-machines'"
+const lossOfMostAdvice = "see 'korvet docs runbooks/most-machines-lost'"
 
 // entry says how a member that belongs to no cluster gets into one.
 type entry struct {

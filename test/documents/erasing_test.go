@@ -8,13 +8,13 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// The recipes in docs/guides/table-maintenance.md complete an erasure, and leave the other customers' records.
+// The recipes in docs/guides/erasing.md complete an erasure, and leave the other customers' records.
 func TestErasingACustomer(t *testing.T) {
 	for _, variable := range harness.DuckDB(t) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)
 	}
-	page := read(t, "../../docs/guides/table-maintenance.md")
+	page := read(t, "../../docs/guides/erasing.md")
 	recipe := func(heading string) string {
 		found := regexp.MustCompile("(?s)# " + heading + "\n.*?```sh\n(.*?)\n```").FindStringSubmatch(page)
 		if found == nil {

@@ -1,7 +1,9 @@
 package documents
 
 import (
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +14,10 @@ import (
 var notRun = regexp.MustCompile(`(?m)^(?:\w+=\S+ )?(?:make |sudo |helm |psql |scripts/|redis-server |kafka-\S+\.sh |` +
 	`alias |korvet doctor --production|(?:bin/)?korvet (?:init|server)|export KORVET_STORAGE_REMOTE_PATH=|` +
 	`(?:bin/)?korvet (?:sql|duckdb|tables erase) |sleep )(?:.*\\\n)*.*\n`)
+
+// followedElsewhere are the guides that start brokers of their own. This package has tests for the first two,
+// test/stores for the next two, and test/ecosystem for the last.
+var followedElsewhere = []string{"replicated.md", "security.md", "own-store.md", "growing.md", "migrating.md"}
 
 // One installation goes through every page, so a page fails if it collides with the topics and groups of an earlier
 // one.
@@ -25,21 +31,16 @@ func followGuides(t *testing.T, settings ...string) {
 	for _, link := range regexp.MustCompile(`\| \[.*?\]\((guides/.*?)\)`).FindAllStringSubmatch(read(t, "../../docs/README.md"), -1) {
 		pages = append(pages, "../../docs/"+link[1])
 	}
+	pages = append(pages, "../../docs/reference/console.md", "../../docs/reference/native-readers.md")
+
 	t.Setenv("KORVET_STORAGE_REMOTE_PATH", "file://"+t.TempDir())
 	b := harness.Start(t, harness.Options{Own: true, Args: append(settings, "--korvet.storage.worker.tick-interval=1s")})
 	run, dir, blocks := runner(t, b), t.TempDir(), 0
 	for _, page := range pages {
-		text := read(t, page)
-		if strings.HasSuffix(page, "/migrating.md") { // test/ecosystem runs the earlier sections against Apache Kafka
-			text = text[strings.Index(text, "\n## Copying a topic\n"):]
-		}
-		if strings.HasSuffix(page, "/replicated.md") || strings.HasSuffix(page, "/security.md") { // They start their own.
+		if slices.Contains(followedElsewhere, path.Base(page)) {
 			continue
 		}
-		if strings.HasSuffix(page, "/own-store.md") || strings.HasSuffix(page, "/growing.md") { // test/stores runs them
-			continue
-		}
-		for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1) {
+		for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(read(t, page), -1) {
 			script := strings.ReplaceAll(notRun.ReplaceAllString(block[1], ""), "curl $api", "curl -f $api")
 			if out, err := run("cd " + dir + "\n" + script); err != nil {
 				t.Fatalf("%s:\n%s%v: %s", page, script, err, out)

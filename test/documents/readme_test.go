@@ -1,8 +1,6 @@
 package documents
 
 import (
-	"net"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -11,10 +9,7 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-const (
-	readme         = "../../README.md"
-	gettingStarted = "../../docs/getting-started.md"
-)
+const readme = "../../README.md"
 
 func TestReadmeRecordReachesTheConsole(t *testing.T) {
 	b := harness.Start(t, harness.Options{Own: true})
@@ -35,74 +30,16 @@ func TestReadmeRecordReachesTheConsole(t *testing.T) {
 	})
 }
 
-// The commands of the first example print the output that the page shows.
-func TestGettingStartedTopic(t *testing.T) {
-	b := harness.Start(t, harness.Options{Own: true})
-	_, redisPort, err := net.SplitHostPort(b.RedisAddr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	page := read(t, gettingStarted)
-	blocks := regexp.MustCompile("(?s)```(?:sh)?\n(.*?)```").FindAllStringSubmatch(page, -1)
-	var commands, want string
-	for _, block := range blocks {
-		switch {
-		case strings.Contains(block[1], "korvet produce") && strings.Contains(block[1], "XRANGE"):
-			commands = block[1]
-		case strings.Contains(block[1], `1) "`):
-			want = block[1]
-		}
-	}
-	_, commands, found := strings.Cut(commands, "localhost:8080/readyz\n")
-	if !found || want == "" {
-		t.Fatal("the page has no first topic with its outcome")
-	}
-	commands = strings.ReplaceAll(commands, "korvet ", korvetAt(t, b)+" ")
-	commands = strings.ReplaceAll(commands, "redis-cli", "redis-cli --no-raw -p "+redisPort)
-	out, err := exec.Command("bash", "-euo", "pipefail", "-c", commands).Output()
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	if got, want := plain(string(out)), plain(want); got != want {
-		t.Errorf("got\n%s\nwhere the page has\n%s", got, want)
-	}
-}
-
-func TestGettingStartedGroup(t *testing.T) {
-	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.broker.rebalance-delay=0"}})
-	_, redisPort, err := net.SplitHostPort(b.RedisAddr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	page := read(t, gettingStarted)
-	blocks := regexp.MustCompile("(?s)```sh\n(korvet consume .*?)```\n\n```\n(.*?)```").FindStringSubmatch(page)
-	if blocks == nil {
-		t.Fatal("the page has no group with its outcome")
-	}
-	korvet := korvetAt(t, b)
-	commands := strings.NewReplacer("redis-cli", "redis-cli --no-raw -p "+redisPort, "korvet ", korvet+" ").Replace(blocks[1])
-	out, err := exec.Command("bash", "-euo", "pipefail", "-c", `echo 'o-17:{"amount":42}' | `+korvet+" produce orders -K :\n"+commands).Output()
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	id := regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}`)
-	if got, want := id.ReplaceAllString(plain(string(out)), "<id>"), id.ReplaceAllString(plain(blocks[2]), "<id>"); got != want {
-		t.Errorf("got\n%s\nwhere the page has\n%s", got, want)
-	}
-}
-
 // The first query of a new topic has its records, with the settings of korvet init.
 func TestFirstQueries(t *testing.T) {
 	run := runner(t, startWithDuckDB(t, laptopSettings(t)...))
 	trips := regexp.MustCompile("(?s)```sh\n(printf [^\n]* produce trips\n.*?)```").FindStringSubmatch(read(t, readme))
-	visits := regexp.MustCompile("(?s)```sh\n(printf [^\n]* produce visits\n.*?)```\n\n```\n(.*?)```").FindStringSubmatch(read(t, gettingStarted))
-	if trips == nil || visits == nil {
-		t.Fatal("a page has no table")
+	if trips == nil {
+		t.Fatal("README.md has no first table")
 	}
-	for script, want := range map[string]string{trips[1]: `Rome +│ +2 │ +13\.0 `, visits[1]: regexp.QuoteMeta(visits[2])} {
-		if out, err := run(script); err != nil || !regexp.MustCompile(want).MatchString(out) {
-			t.Errorf("%s%v: %s", script, err, out)
-		}
+	out, err := run(trips[1])
+	if err != nil || !regexp.MustCompile(`Rome +│ +2 │ +13\.0 `).MatchString(out) {
+		t.Errorf("%s%v: %s", trips[1], err, out)
 	}
 
 	overHTTP := regexp.MustCompile(`(?m)^curl .*/topics/trips/records .*\n.*`).FindString(read(t, readme))

@@ -70,8 +70,8 @@ done
 
 func TestARecipeTellsRecordTypesApart(t *testing.T) {
 	run := runner(t, startWithDuckDB(t))
-	section := regexp.MustCompile("(?s)### Several record types.*?`(curl .*?)`.*?```sql\n(.*?)```")
-	recipe := section.FindStringSubmatch(read(t, "../../docs/guides/schemas.md"))
+	section := regexp.MustCompile("(?s)## Several record types.*?`(curl .*?)`.*?```sql\n(.*?)```")
+	recipe := section.FindStringSubmatch(read(t, "../../docs/reference/schema-registry.md"))
 	enter := "cd " + t.TempDir() + "\n"
 	if out, err := run(enter + recordTypes + recipe[1]); err != nil {
 		t.Fatalf("%v: %s", err, out)

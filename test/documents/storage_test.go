@@ -76,7 +76,7 @@ func runner(t *testing.T, b *harness.Broker) func(script string) (string, error)
 			"korvet tables verify", korvet+" tables verify"+tables, "korvet tables erase", korvet+" tables erase"+tables,
 			"korvet tables rewrite", korvet+" tables rewrite"+tables, "korvet cluster info", korvet+" cluster info"+tables,
 			"korvet doctor", korvet+" doctor"+tables+" --korvet.http.port=0 --bootstrap-server "+b.Addr,
-			"korvet backup create", korvet+" backup create"+tables,
+			"korvet backup create", korvet+" backup create"+tables, "korvet topics stats", korvet+" topics stats"+tables,
 			"korvet ", korvet+" ",
 			"redis://localhost:6379", "redis://"+b.RedisAddr, "localhost:9092", b.Addr, "localhost:8080", b.HTTPAddr, "redis-cli", "redis-cli -e -p "+redisPort,
 		).Replace(strings.ReplaceAll(script, "bin/korvet ", "korvet "))

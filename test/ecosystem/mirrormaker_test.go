@@ -96,7 +96,7 @@ func TestTheGuideMirrorsTopicsWithKorvetsSettingsToApacheKafka(t *testing.T) {
 			"local.retention.ms=1000"),
 	}
 
-	guide := readFile(t, filepath.Join("..", "..", "docs", "guides", "migrating.md"))
+	guide := readFile(t, filepath.Join("..", "..", "docs", "guides", "leaving.md"))
 	_, properties, _ := strings.Cut(guide, "```properties\n# mm2.properties\n")
 	properties, _, _ = strings.Cut(properties, "```")
 	m.startMirrorMaker(properties)

@@ -18,7 +18,7 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// These are the rows of the table in docs/guides/durability.md. A kill does not drop the page cache as a power failure would.
+// These are the rows of the table in docs/reference/redis-servers.md. A kill does not drop the page cache as a power failure would.
 func TestWhatARedisCrashLoses(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -327,13 +327,12 @@ func TestTheManualRepairsALogThatAnEarlierReleaseRestarted(t *testing.T) {
 		t.Errorf("doctor exits with %d:\n%s", code, out)
 	}
 
-	page, err := os.ReadFile("../../docs/guides/recovering.md")
+	page, err := os.ReadFile("../../docs/runbooks/restarted-log.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## A log that restarted at offset 0\n")
 	resume := ""
-	for line := range strings.Lines(section) {
+	for line := range strings.Lines(string(page)) {
 		switch args := strings.Fields(line); {
 		case len(args) < 2 || args[0] != "korvet":
 		case args[1] == "recover":

@@ -11,7 +11,7 @@ import (
 
 // newRowsRecipe returns the guide's Python code for reading only new rows.
 func newRowsRecipe(t *testing.T) string {
-	guide, err := os.ReadFile("../../docs/guides/querying.md")
+	guide, err := os.ReadFile("../../docs/guides/engines.md")
 	if err != nil {
 		t.Fatal(err)
 	}

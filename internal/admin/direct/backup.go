@@ -23,7 +23,7 @@ const (
 	snapshotLimit = 15 * time.Minute
 	markPoll      = 20 * time.Millisecond
 
-	otherWays = "see 'korvet docs guides/backup#installations-that-need-another-way'"
+	otherWays = "see 'korvet docs reference/recovery#installations-that-need-another-way'"
 )
 
 // CreateBackup copies the running installation of the settings.

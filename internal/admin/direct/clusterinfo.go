@@ -10,10 +10,11 @@ import (
 	"github.com/korvet-io/korvet/internal/health/clusterinfo"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 // ClusterInfo connects to Redis with a broker's settings and describes the installation. What takes longer than timeout
-// to read is left out. Of a replicated cluster without a primary, only the members are described.
+// to read is left out, unless timeout is 0. Of a replicated cluster without a primary, only the members are described.
 func ClusterInfo(ctx context.Context, c *config.Config, timeout time.Duration) (*clusterinfo.Info, error) {
 	if c.Redis.Peers.Enabled() {
 		cluster, err := Peers(ctx, c, timeout)
@@ -35,7 +36,7 @@ func ClusterInfo(ctx context.Context, c *config.Config, timeout time.Duration) (
 	defer closeClients()
 	messages := redisstream.NewStore(redisio.Open(options, slog.New(slog.DiscardHandler)))
 	defer messages.Close()
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := wait.WithOptionalTimeout(ctx, timeout)
 	defer cancel()
 	return clusterinfo.Source{
 		Namespace: c.Namespace, Stale: c.Broker.StaleAfter, Metadata: source.Metadata, Messages: messages,

@@ -54,7 +54,7 @@ func AcknowledgeLosses(ctx context.Context, c *config.Config) ([]metadata.Loss, 
 func RecountReplicas(ctx context.Context, c *config.Config) (_ map[string]int, err error) {
 	if c.Redis.Peers.Enabled() {
 		return nil, errors.New("the replicas of a replicated cluster are the machines in korvet.peers, and are not " +
-			"counted: see 'korvet docs guides/replicated#changing-the-machines'")
+			"counted: see 'korvet docs guides/changing-machines'")
 	}
 	if c.Redis.Replicas != redisconn.CountReplicas && c.Messages.Replicas != redisconn.CountReplicas {
 		return nil, fmt.Errorf("korvet.redis.replicas is set to %d, and wins over the count: change or remove that setting",

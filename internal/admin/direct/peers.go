@@ -9,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/peers"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 // ErrNoPeers means that a command needs a replicated cluster, and the settings name none.
@@ -29,7 +30,7 @@ func Peers(ctx context.Context, c *config.Config, timeout time.Duration) (*durab
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := wait.WithOptionalTimeout(ctx, timeout)
 	defer cancel()
 	return durability.PeerSource(cluster.Status).Read(ctx)
 }

@@ -22,7 +22,7 @@ const (
 func (d diagnosis) backups(ctx context.Context, s *direct.Storage) []Finding {
 	if obstacle, _ := backend.BackupObstacle(d.Config); obstacle != "" {
 		return []Finding{Check{Area: backupArea}.Pass("not checked, because " + obstacle +
-			": see 'korvet docs guides/backup#installations-that-need-another-way'")}
+			": see 'korvet docs reference/recovery#installations-that-need-another-way'")}
 	}
 
 	installation, err := metadata.ReadInstallation(ctx, s.Redis, d.Namespace)

@@ -17,7 +17,7 @@ const maxLosses = 10
 // acknowledged.
 func Durability(r *durability.Report) (findings []Finding) {
 	fix := "bring the replicas back; if they were removed on purpose, run 'korvet redis recount-replicas'; " +
-		"see 'korvet docs guides/durability'"
+		"see 'korvet docs reference/redis-servers#replicas'"
 	if r.Peers != nil {
 		findings = Members(r.Peers)
 		fix = membersFix

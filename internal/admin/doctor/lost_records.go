@@ -11,7 +11,7 @@ import (
 )
 
 const repairFix = "restore a later copy of the store if you have one, and otherwise run 'korvet tables repair'; " +
-	"see 'korvet docs guides/recovering'"
+	"see 'korvet docs runbooks/incomplete-store'"
 
 // lostRecords checks that the store has the records that Redis and the tables' metadata expect of it.
 func (d diagnosis) lostRecords(ctx context.Context, s *direct.Storage) []Finding {

@@ -21,14 +21,14 @@ import (
 
 const (
 	// membersFix is the advice for a replicated cluster that lacks members.
-	membersFix = "resolve the findings about the members; see 'korvet docs guides/replicated'"
+	membersFix = "resolve the findings about the members; see 'korvet docs runbooks/KorvetMemberNotInSync'"
 	// primaryFix replaces RedisFix in a replicated cluster, whose Redis no operator runs.
 	primaryFix = "run 'korvet doctor' again, since the primary may have changed, or read the primary's log"
 	// mismatchFix is the advice for a peers.MismatchError.
 	mismatchFix = "use the same korvet.peers, secret and korvet.namespace everywhere, and give each machine its own " +
 		"position as korvet.broker.id and its own data directory"
 	// versionsFix is the advice for members whose Redis cannot copy from another's.
-	versionsFix = "run the same version of Redis on all members; see 'korvet docs guides/upgrading#upgrading-redis'"
+	versionsFix = "run the same version of Redis on all members; see 'korvet docs guides/upgrading-redis'"
 
 	// memoryTolerance is the share by which the members' maxmemory may differ. Machines of one type report slightly
 	// different amounts of memory.
@@ -107,7 +107,7 @@ func memberFinding(m durability.Member) Finding {
 	case m.Health == election.DiskFull:
 		return c.Fail(message, pressure.DiskFix)
 	case m.Health == election.DiskFailing:
-		return c.Fail(message, "repair that disk, or replace the machine; see 'korvet docs guides/replicated'")
+		return c.Fail(message, "repair that disk, or replace the machine; see 'korvet docs guides/changing-machines'")
 	case m.Health == election.Lagging:
 		return c.Warn(message, "check the network, disk and load of that machine, and restart no other")
 	case m.Role == peers.RoleUnreachable:

@@ -116,7 +116,7 @@ func (l *checklist) redisFailures(c Check, name string) (findings []Finding) {
 	for _, server := range l.servers {
 		for _, f := range server.Findings {
 			if f.Check == name && f.Level != redischeck.OK {
-				findings = append(findings, c.Fail("Redis at "+server.Address+": "+f.Seen, cmp.Or(f.Remedy(), "see 'korvet docs guides/durability'")))
+				findings = append(findings, c.Fail("Redis at "+server.Address+": "+f.Seen, cmp.Or(f.Remedy(), "see 'korvet docs guides/own-redis'")))
 			}
 		}
 	}

@@ -122,7 +122,7 @@ func (l *checklist) monitoring(_ context.Context, c Check) []Finding {
 			return nil
 		}
 		return []Finding{c.Warn("nothing has read the metrics of "+broker+" in the last ten minutes",
-			"scrape its /metrics, and load the alert rules: see 'korvet docs guides/installing#monitoring'")}
+			"scrape its /metrics, and load the alert rules: see 'korvet docs guides/monitoring'")}
 	})
 	return c.orPass(findings, "every broker's metrics are read")
 }

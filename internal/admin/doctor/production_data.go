@@ -143,7 +143,7 @@ func (l *checklist) autoCreation(_ context.Context, c Check) []Finding {
 func (l *checklist) nightlyBackups(ctx context.Context, c Check) []Finding {
 	if obstacle, _ := backend.BackupObstacle(l.Config); obstacle != "" {
 		return []Finding{c.Warn("korvet cannot back this installation up, because "+obstacle,
-			"see 'korvet docs guides/backup#installations-that-need-another-way'")}
+			"see 'korvet docs reference/recovery#installations-that-need-another-way'")}
 	}
 	if l.Backup.MaxAge == 0 {
 		return []Finding{c.Warn("no backup is expected, because korvet.backup.max-age is 0", scheduleHelp)}

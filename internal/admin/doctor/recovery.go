@@ -29,7 +29,7 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 	check := Check{Area: "recovery"}
 	const fix = "run 'korvet recover' with the brokers' settings; see 'korvet docs guides/recovering'"
 	if err := s.Follower().Check(ctx); errors.Is(err, movestate.ErrWrongStore) {
-		return []Finding{check.Fail(err.Error(), "see 'korvet docs guides/tiered-storage#moving-to-another-store'")}
+		return []Finding{check.Fail(err.Error(), "see 'korvet docs guides/moving-tables'")}
 	}
 	if found.Recovering {
 		return []Finding{check.Fail("a recovery is unfinished", fix)}
@@ -100,7 +100,7 @@ func (d diagnosis) strandedTables(ctx context.Context, s *direct.Storage) (findi
 			fix = "follow 'korvet docs guides/recovering#in-a-replicated-cluster', or remove that folder to give the records up"
 		}
 		if t.Conflict != recovery.NoConflict {
-			fix = "follow 'korvet docs guides/recovering#a-log-that-restarted-at-offset-0'"
+			fix = "follow 'korvet docs runbooks/restarted-log'"
 		}
 		switch t.Conflict {
 		case recovery.LaterTopic:

@@ -153,7 +153,7 @@ func (f *restoreFlags) printRestored(e *process.Env, c *config.Config, r *direct
 		fmt.Fprintln(e.Out, "Start this member, and the others with empty data directories.")
 	case c.Redis.Configured:
 		fmt.Fprintln(e.Out, "Your Redis has not been changed. Start it on the append-only file in that directory, and then "+
-			"the brokers: see 'korvet docs guides/backup#your-own-redis'.")
+			"the brokers: see 'korvet docs reference/recovery#backups-of-your-own-redis'.")
 	case f.settings.FindFile(e) == "" && (f.dataDir != "" || lacksSettings):
 		fmt.Fprintf(e.Out, "To replace the original, start the broker on that directory with the original's settings.\n"+
 			"To try it beside the original, start it for this machine only:\n  %s\n", f.rehearsalCommand(e, r.DataDir))

@@ -57,7 +57,7 @@ Exit code 1: something could not be read; the rest is still shown.` + eitherway.
 	f.broker.Define(flags)
 	flags.BoolVar(&f.partitions, "partitions", false, "list each partition's leader and shard")
 	flags.BoolVar(&f.json, "json", false, "print JSON, with all partitions")
-	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit for reading, once connected")
+	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit for reading, once connected; 0 means no limit")
 	cmd := &cobra.Command{
 		Use:   "cluster info|elect|acknowledge-losses",
 		Short: "Show the cluster, elect a primary, and acknowledge lost records",

@@ -38,7 +38,7 @@ changed.
 With --finish it then waits until you have stopped all brokers and workers, copies the last changes, and makes the target
 the cluster's store. Start them with the new korvet.storage.remote.path. The old store is never deleted.
 
-Run it as the brokers' user, with their present settings. See 'korvet docs guides/growing'.` + settings.Help,
+Run it as the brokers' user, with their present settings. See 'korvet docs guides/moving-tables'.` + settings.Help,
 		Example: `  korvet tables move --to file:///mnt/tier
   korvet tables move --config korvet.yml --to-config bucket.yml --finish`,
 		Args:        usage.NoArgs,

@@ -35,7 +35,7 @@ files in the store, have them copied from Redis again, and list those that are l
 changed only with --accept-data-loss. Consumers then skip the lost offsets.
 
 Brokers may keep running, and the command can be interrupted and run again. The exit code is 1 if a table still needs
-a repair. See 'korvet docs guides/recovering'.` + settings.Help,
+a repair. See 'korvet docs runbooks/incomplete-store'.` + settings.Help,
 		Example: `  korvet tables repair --config korvet.yml --dry-run
   korvet tables repair orders --config korvet.yml --accept-data-loss`,
 		Args:        cobra.ArbitraryArgs,

@@ -32,7 +32,7 @@ func TestDocumentationMatchesTheTable(t *testing.T) {
 
 // Kafka refuses a topic with a setting that it does not know.
 func TestTheGuideKeepsKorvetsSettingsFromMirrorMaker(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/guides/migrating.md")
+	guide, err := os.ReadFile("../../../docs/guides/leaving.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ const pinnedSection = "## Pinned settings\n\n" +
 	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms`, " +
 	"`remote.storage.iceberg.column.prefix` and `remote.storage.iceberg.retention.ms`. They are reported " +
 	"as defaults, and stay when a change omits or deletes them. Recovery files, tables and " +
-	"[copies](../guides/migrating.md#copying-a-topic) keep their values.\n\n" +
+	"[copies](../guides/copying.md) keep their values.\n\n" +
 	"Versions before 0.6.0 did not record who chose a value. On their topics, it counts as pinned if korvet would " +
 	"choose it today, or if it is the codec `none`. To correct that, set the value, which makes it the topic's own, " +
 	"or delete a codec, which pins it.\n"

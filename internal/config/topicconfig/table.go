@@ -154,7 +154,7 @@ func table() []Setting {
 			Doc: "The column by which merges [split the table's files](../guides/table-maintenance.md#clustering)."},
 		{Name: ColumnPrefixName, Type: String, Product: true, AtCreation: true, Effect: Active, check: CheckColumnPrefix,
 			Doc: "A prefix for Kafka's columns, such as `_kafka_`, so that fields such as `timestamp` and `value` " +
-				"[keep their names](../guides/querying.md#fields-named-like-kafkas-columns). Changing it renames the " +
+				"[keep their names](../guides/columns.md#fields-named-like-kafkas-columns). Changing it renames the " +
 				"columns of an existing table. To remove a prefix, set an empty value."},
 		{Name: remoteColumns, Type: List, Default: "", Product: true, Effect: Active, check: checkColumns,
 			Doc: "Declares column types for fields and nested paths, as in `price:decimal(10,2),user.id:long`, and " +
@@ -179,20 +179,20 @@ func table() []Setting {
 				"that becomes tiered and has no `segment.ms` gets 300000 (five minutes). `remote.copy.lag.ms` still " +
 				"delays the copy."},
 		{Name: deleteMarkers, Type: List, Default: "__op,__deleted", Product: true, Effect: Active,
-			Doc: "With `debezium-flat`, the fields or headers that [mark a deletion](../guides/schemas.md#flattened-events). " +
+			Doc: "With `debezium-flat`, the fields or headers that [mark a deletion](change-events.md#flattened-events). " +
 				"The first one that a record has decides: `d` and `true` delete its key's row."},
 		{Name: valueFormat, Type: String, Default: "raw", Product: true, Effect: Active, check: valueFormats,
 			Choices: []string{"raw", "json", "schema", AutoFormat},
 			Doc: "`raw` stores values only in the column `value`. `auto` also gives their fields " +
-				"[typed columns](../guides/querying.md#typed-columns), from JSON or a schema, and " +
-				"[converts](../guides/querying.md#converting-a-table) an existing table for good. `json` reads only JSON, with " +
+				"[typed columns](../concepts/tables.md#typed-columns), from JSON or a schema, and " +
+				"[converts](../guides/columns.md#converting-a-table) an existing table for good. `json` reads only JSON, with " +
 				"dates and nested values as text, and `schema` only " +
 				"[Avro, Protobuf and JSON Schema](../guides/schemas.md#columns-from-schemas). Rows that were copied earlier are " +
 				"backfilled. Columns that exist are filled under every format."},
 		{Name: valueUnwrap, Type: String, Default: "none", Product: true, Effect: Active,
 			Choices: []string{"none", "debezium", FlattenedUnwrap},
-			Doc: "`debezium` fills typed columns from the row in each [change event](../guides/schemas.md" +
-				"#debezium), in any encoding, and `debezium-flat` from [flattened events](../guides/schemas.md" +
+			Doc: "`debezium` fills typed columns from the row in each [change event](../guides/debezium.md), in any " +
+				"encoding, and `debezium-flat` from [flattened events](change-events.md" +
 				"#flattened-events). On a compacted topic, a delete event removes its key's row. " +
 				"Removing the setting does not end that, but setting it to `none` does."},
 		{Name: retentionBytes, Type: Long, Default: "-1", BrokerName: "log.retention.bytes", Effect: Active,
@@ -234,11 +234,11 @@ func table() []Setting {
 			Doc: "Age of a segment's first record, by its append time, at which the segment is sealed. The default " +
 				"applies only if it does not exceed `retention.ms`."},
 		{Name: storageDictionary, Type: Boolean, Default: "false", Product: true, CreationOnly: true, Effect: Active,
-			Doc: "Trains a [zstd dictionary](../guides/layouts.md#compression) on the topic's values. Requires " +
+			Doc: "Trains a [zstd dictionary](../guides/layouts.md#compressing-records-in-redis) on the topic's values. Requires " +
 				"`storage.compression.type=zstd`, for which it defaults to true."},
 		{Name: storageCompression, Type: String, Default: "none", Product: true, CreationOnly: true, Effect: Active,
 			Choices: []string{"none", "gzip", "snappy", "lz4", "zstd"},
-			Doc: "[Codec](../guides/layouts.md#compression) of the values in Redis. The default is a pattern's " +
+			Doc: "[Codec](../guides/layouts.md#compressing-records-in-redis) of the values in Redis. The default is a pattern's " +
 				"`storage-compression-type`, or `korvet.storage.local.compression.codec`."},
 		{Name: storageLayout, Type: String, Default: "record", Product: true, Effect: Active,
 			Choices: []string{"record", "batch", "shared"},

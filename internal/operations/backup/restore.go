@@ -140,7 +140,7 @@ func (r *Restoration) RestoreTier(ctx context.Context, redis Redis) (skipped []s
 // ExplainDamage adds advice to the error of a file that a backup lacks, or has with other content.
 func ExplainDamage(err error) error {
 	if errors.Is(err, tablecopy.ErrMissing) || errors.Is(err, repository.ErrDamaged) {
-		return fmt.Errorf("the backup is damaged: %w; see 'korvet docs guides/backup#a-damaged-backup'", err)
+		return fmt.Errorf("the backup is damaged: %w; see 'korvet docs runbooks/damaged-backup'", err)
 	}
 	return err
 }

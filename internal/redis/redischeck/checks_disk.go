@@ -2,7 +2,7 @@ package redischeck
 
 import "fmt"
 
-// persistence reports which writes a crash of Redis loses (docs/guides/durability.md).
+// persistence reports which writes a crash of Redis loses (docs/reference/redis-servers.md).
 func persistence(f Facts, _ Use) []Finding {
 	aof, reported := f.Info["aof_enabled"]
 	found := Finding{Check: "persistence", Level: OK}

@@ -31,7 +31,7 @@ func SnapshotAdvice(ctx context.Context, client rueidis.Client) string {
 
 	return fmt.Sprintf("if appendonly was just turned on in redis.conf, Redis has started without its data, which is "+
 		"still in the snapshot %s: copy that file now, because Redis overwrites it when it next saves or stops, and "+
-		"follow 'korvet docs guides/recovering#redis-is-empty-after-appendonly-was-turned-on'", strings.Join(snapshots, " and "))
+		"follow 'korvet docs runbooks/empty-after-appendonly'", strings.Join(snapshots, " and "))
 }
 
 // ignoredSnapshot returns the path of the snapshot that a server has neither loaded nor replaced, or "". A server that

@@ -11,7 +11,7 @@ import (
 const restoreAdvice = "Restore the data directory from a backup, after moving it aside, since it has the later writes"
 
 // damageGuide names the manual's list of cures.
-const damageGuide = "'korvet docs guides/recovering#a-damaged-append-only-file'"
+const damageGuide = "'korvet docs runbooks/damaged-aof'"
 
 // damageError means that the append-only file cannot be loaded until an operator has chosen a cure.
 type damageError struct {

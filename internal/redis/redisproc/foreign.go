@@ -34,7 +34,7 @@ func (f *ForeignFiles) Cure(member bool) string {
 		cure += fmt.Sprintf(". Or, if the other members have a primary from which %v can copy, move %s away "+
 			"and start again", f.installed, f.Path)
 	}
-	return cure + "; see 'korvet docs guides/upgrading#upgrading-redis'"
+	return cure + "; see 'korvet docs guides/upgrading-redis'"
 }
 
 func (p *Process) foreignError(f *ForeignFiles) error {

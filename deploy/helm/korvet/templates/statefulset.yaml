@@ -62,7 +62,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         {{- end }}
       {{- if (.Values.peers).restore }}
-      {{- if not $replicated }}{{ fail "peers.restore needs a replicated cluster: see 'korvet docs guides/backup' for your own Redis" }}{{ end }}
+      {{- if not $replicated }}{{ fail "peers.restore needs a replicated cluster: see 'korvet docs reference/recovery#backups-of-your-own-redis' for your own Redis" }}{{ end }}
       initContainers:
         - name: restore # once, on the first pod, from which the others copy
           {{- include "korvet.container" . | nindent 10 }}

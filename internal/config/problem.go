@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/util/spelling"
 )
 
 const mask = redact.Mask
@@ -62,7 +63,7 @@ func nearest(name string, known []string) string {
 	var sameWord []string
 	word := name[strings.LastIndexAny(name, "._")+1:]
 	for _, k := range known {
-		if d := distance(name, k); d < edits {
+		if d := spelling.Distance(name, k); d < edits {
 			best, edits = k, d
 		}
 		if word != "" && (strings.HasSuffix(k, "."+word) || strings.HasSuffix(k, "_"+word)) {
@@ -73,28 +74,4 @@ func nearest(name string, known []string) string {
 		return sameWord[0]
 	}
 	return best
-}
-
-// distance returns the Levenshtein distance between a and b, in bytes.
-func distance(a, b string) int {
-	const longest = 128 // names are shorter, and the work is len(a) * len(b)
-	if len(a) > longest || len(b) > longest {
-		return longest
-	}
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		diagonal := row[0]
-		row[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			diagonal, row[j] = row[j], min(row[j]+1, row[j-1]+1, diagonal+cost)
-		}
-	}
-	return row[len(b)]
 }

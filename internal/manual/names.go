@@ -5,13 +5,11 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/util/spelling"
 )
 
-const (
-	maxSuggestions = 5
-	// maxNameBytes bounds the work for suggestions, because anyone who reaches the HTTP port can ask for any name.
-	maxNameBytes = 100
-)
+const maxSuggestions = 5
 
 // Find returns the page that a name means, or nil. The name may be a page's full name, the path of its file, or the end
 // of its name, in any case. If several pages end alike, a guide wins, and any page for users wins over an internal one.
@@ -57,15 +55,12 @@ func precedence(page *Page) int {
 // Suggest returns a few pages that someone who asked for an unknown or ambiguous name may have meant, the best first.
 func (m *Manual) Suggest(name string) []*Page {
 	wanted := path.Base(normalize(name))
-	if len(wanted) > maxNameBytes {
-		return nil
-	}
 
 	var near []*Page
 	distances := map[*Page]int{}
 	for _, page := range m.Pages {
 		own := strings.ToLower(path.Base(page.Name))
-		distances[page] = editDistance(wanted, own)
+		distances[page] = spelling.Distance(wanted, own)
 
 		misspelt := distances[page] <= (len(wanted)+1)/3
 		partOfIt := len(wanted) > 2 && strings.Contains(own+" "+strings.ToLower(page.Title), wanted)
@@ -78,26 +73,4 @@ func (m *Manual) Suggest(name string) []*Page {
 		return cmp.Or(cmp.Compare(distances[a], distances[b]), byPrecedence(a, b))
 	})
 	return near[:min(len(near), maxSuggestions)]
-}
-
-// editDistance returns how many bytes must be inserted, removed or replaced to turn a into b.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			replace := diagonal
-			if a[i] != b[j] {
-				replace++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(replace, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

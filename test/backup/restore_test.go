@@ -223,3 +223,19 @@ func TestACopyOfAPackagesDirectoriesIsAnInstallationOfItsOwn(t *testing.T) {
 	must(t, os.Symlink(second+"/tables", target+"/link"))
 	copied.expectFailure("inside the remote tier", "backup", "create", target+"/link/backups")
 }
+
+func TestARestoreWarnsOfRecordsThatHaveExpiredSince(t *testing.T) {
+	original := newSite(t).start()
+	original.client("topics", "create", "brief", "--config", "retention.ms=1")
+	original.client("topics", "create", "young")
+	original.client("topics", "create", "latest", "--config", "retention.ms=1", "--config", "cleanup.policy=compact")
+	original.client("topics", "create", "history", "--table", "json", "--config", "retention.ms=1000",
+		"--config", "remote.storage.iceberg.retention.ms=-1")
+	target := t.TempDir()
+	original.backUp(target)
+
+	out, err := newSite(t).command("backup", "restore", target).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "retention will delete the records of brief that have expired") {
+		t.Errorf("%v: %s", err, out)
+	}
+}

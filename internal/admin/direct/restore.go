@@ -26,6 +26,8 @@ type Restored struct {
 	DataDir string   `json:"data_dir"`
 	Store   string   `json:"store"`   // "" if the backup has no remote tier
 	Skipped []string `json:"skipped"` // the damaged files that were left out
+	// Expiring lists the topics from which retention may delete restored records as soon as a broker starts.
+	Expiring []string `json:"expiring"`
 }
 
 // restore is one run of Restore.
@@ -59,13 +61,12 @@ func Restore(ctx context.Context, c config.Config, steps *backup.Restoration, ou
 	if err := r.ExtractRedis(ctx, r.dir.RedisDir()); err != nil {
 		return nil, err
 	}
-	skipped, err := r.runWithRedis(ctx)
+	restored, err := r.runWithRedis(ctx)
 	if err != nil {
 		return nil, err
 	}
 
 	datadir.RecordStore(r.dir.Dir, r.cfg)
-	restored := &Restored{r.Manifest.Summary(), r.dir.Dir, c.Storage.Remote.Path, append([]string{}, skipped...)}
 	return restored, r.dir.Finish()
 }
 
@@ -124,7 +125,7 @@ func (r *restore) openStore(ctx context.Context) error {
 }
 
 // runWithRedis takes the steps that need a server with the backup's data.
-func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) {
+func (r *restore) runWithRedis(ctx context.Context) (*Restored, error) {
 	s, server, closeAll, err := loadSnapshot(ctx, r.cfg, r.Restoration, r.binary, r.dir.RedisDir())
 	if err != nil {
 		return nil, err
@@ -138,6 +139,8 @@ func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) 
 	if err := r.AdoptRedis(ctx, s.backupRedis()); err != nil {
 		return nil, err
 	}
+
+	var skipped []string
 	if r.hasStore() {
 		skipped, err = r.RestoreTier(ctx, s.backupRedis())
 	} else {
@@ -150,8 +153,17 @@ func (r *restore) runWithRedis(ctx context.Context) (skipped []string, _ error) 
 		return nil, err
 	}
 
+	expiring, err := s.expiringTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
+	restored := &Restored{
+		Summary: r.Manifest.Summary(), DataDir: r.dir.Dir, Store: r.cfg.Storage.Remote.Path,
+		Skipped: append([]string{}, skipped...), Expiring: expiring,
+	}
+
 	Audit(ctx, s.cfg, Change("restore", "cluster", "").With("backup", r.Manifest.ID), nil)
-	return skipped, server.Files().Sync(ctx)
+	return restored, server.Files().Sync(ctx)
 }
 
 // leaveStore makes a restored Redis forget the original's store, unless a topic needs one.

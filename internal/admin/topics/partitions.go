@@ -3,7 +3,6 @@ package topics
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -28,6 +27,5 @@ func PartitionsWarning(ctx context.Context, admin *kadm.Client, topic string, ch
 
 // HasLatestRows reports whether a topic with these settings has a table with one row for each key.
 func HasLatestRows(settings []Setting) bool {
-	compacts := func(s Setting) bool { return s.Name == "cleanup.policy" && strings.Contains(s.Value, "compact") }
 	return HasTable(settings) && slices.ContainsFunc(settings, compacts)
 }

@@ -110,11 +110,26 @@ func (f *restoreFlags) restoreAll(ctx context.Context, e *process.Env, c *config
 	for _, name := range restored.Skipped {
 		e.Warn(fmt.Sprintf("%q is damaged and was left out: run 'korvet tables repair' once the broker has started", name))
 	}
+	if len(restored.Expiring) > 0 {
+		e.Warn(retentionWarning(restored.Expiring))
+	}
+
 	if f.json {
 		return output.JSON(e.Out, restored)
 	}
 	f.printRestored(e, c, restored, len(lacking) > 0)
 	return nil
+}
+
+func retentionWarning(topics []string) string {
+	const maxNamed = 5
+	named := strings.Join(topics[:min(len(topics), maxNamed)], ", ")
+	if len(topics) > maxNamed {
+		named += fmt.Sprintf(" and %d more", len(topics)-maxNamed)
+	}
+
+	return "retention will delete the records of " + named + " that have expired since the backup: to keep them, " +
+		"start with --korvet.storage.worker.enabled=false, and raise their retention.ms"
 }
 
 // changedSettings returns the original's settings that have another value now. A missing default for retention would

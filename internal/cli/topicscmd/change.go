@@ -19,6 +19,12 @@ func (f *topicsFlags) runAlter(
 	losses := topics.HistoryLostByAlter(ctx, client, f.topics, o.Configs)
 	admin := kadm.NewClient(client)
 	f.warnOfOutdatedRows(ctx, admin, configs, p.err)
+	for _, topic := range f.topics {
+		if warning := topics.CompactionWarning(ctx, admin, topic, o.Configs); warning != "" {
+			output.Warning(p.err, warning)
+		}
+	}
+
 	results, err := topics.Alter(ctx, admin, f.topics, o)
 	if !f.dryRun {
 		f.warnOfMissingTables(ctx, admin, results, configs, p.err)

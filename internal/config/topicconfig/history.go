@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // TableRetention is the setting that keeps rows in a topic's table after they have left its log.
@@ -107,4 +108,19 @@ func checkHistoryRemoval(own, old map[string]string) error {
 
 	return fmt.Errorf("removing %s would delete the table's rows that have left the log: "+
 		"keep it at %s, or set it to %s to delete them", TableRetention, old[TableRetention], likeLog)
+}
+
+// OldestKept returns the time before which retention deletes a topic's records together with their rows, and the setting
+// that decides it. The time is zero if age deletes nothing.
+func (e *Effective) OldestKept(now time.Time) (_ time.Time, setting string) {
+	setting = "retention.ms"
+	if e.KeepsHistory {
+		setting = TableRetention
+	}
+
+	limitMs, _ := e.rowLimits()
+	if limitMs < 0 {
+		return time.Time{}, setting
+	}
+	return time.UnixMilli(now.UnixMilli() - limitMs), setting
 }

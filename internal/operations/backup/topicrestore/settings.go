@@ -72,13 +72,8 @@ func (r *Restore) chooseConfigs() (map[string]string, error) {
 // warnOfRetention warns if the table may have records that have expired since the backup. Those from Redis count as
 // appended by the restore.
 func (r *Restore) warnOfRetention(c *topicconfig.Effective) {
-	name, limitMs := "retention.ms", c.RetentionMs
-	if c.KeepsHistory {
-		name, limitMs = topicconfig.TableRetention, c.TableRetentionMs
-	}
-
-	oldestKept := time.UnixMilli(time.Now().UnixMilli() - limitMs)
-	expires := c.Delete && limitMs >= 0 && r.source.topic.CreatedMs < oldestKept.UnixMilli()
+	oldestKept, name := c.OldestKept(time.Now())
+	expires := r.source.topic.CreatedMs < oldestKept.UnixMilli()
 	if expires && r.source.table != nil {
 		r.Warn(fmt.Sprintf("retention will delete the restored records from before %s: to keep them, restore with --topic-config %s=-1",
 			oldestKept.UTC().Format(time.RFC3339), name))

@@ -11,7 +11,6 @@ import (
 // The http measure writes the same JSON events to one broker in two ways: with idempotent Kafka producers, and in HTTP
 // requests of 1,000 events. Both wait for acks=all.
 
-// httpShape has events that are long enough for load.NewJSON not to cut them.
 var httpShape = scenario{Size: 200, Partitions: 12, Producers: 4}
 
 // httpSystem is a system with an HTTP port.

@@ -53,7 +53,7 @@ func TestMoreWordsCompressBetter(t *testing.T) {
 }
 
 func TestJSONValuesHaveTheirSizeAndDiffer(t *testing.T) {
-	for _, size := range []int{400, 1024, 4096} {
+	for _, size := range []int{100, 200, 400, 1024, 4096} {
 		c := NewJSON(size, 50, 1)
 		seen := map[string]bool{}
 		for range 50 {

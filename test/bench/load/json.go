@@ -21,10 +21,24 @@ func NewJSON(size, events int, seed uint64) *Content {
 	random := rand.New(rand.NewPCG(seed, seed))
 	count := max(min(events, 4<<20/max(size, 1)), 1)
 	c := &Content{block: make([]byte, 0, count*size), size: size}
+	add := appendEvent
+	if size < fullEventBytes {
+		add = appendShortEvent
+	}
 	for n := range count {
-		c.block = appendEvent(c.block, n, len(c.block)+size, random)
+		c.block = add(c.block, n, len(c.block)+size, random)
 	}
 	return c
+}
+
+// fullEventBytes is a size in which all fields of an event fit.
+const fullEventBytes = 200
+
+// appendShortEvent is appendEvent with few enough fields for 100 bytes.
+func appendShortEvent(dst []byte, n, end int, r *rand.Rand) []byte {
+	dst = fmt.Appendf(dst, `{"order":%d,"customer":"c-%06d","status":"%s","city":"%s"`,
+		7_000_000+n, r.IntN(1_000_000), statuses[r.IntN(len(statuses))], cities[r.IntN(len(cities))])
+	return endWithNote(dst, end, r)
 }
 
 // appendEvent appends one event so that dst has length end. The event is truncated if it does not fit.
@@ -46,7 +60,12 @@ func appendEvent(dst []byte, n, end int, r *rand.Rand) []byte {
 		}
 		dst = append(dst, item...)
 	}
-	dst = append(dst, `],"note":"`...)
+	return endWithNote(append(dst, ']'), end, r)
+}
+
+// endWithNote closes an event with a field of random letters, so that dst has length end.
+func endWithNote(dst []byte, end int, r *rand.Rand) []byte {
+	dst = append(dst, `,"note":"`...)
 	for len(dst) < end-2 {
 		dst = append(dst, "abcdefghijklmnopqrstuvwxyz"[r.IntN(26)])
 	}

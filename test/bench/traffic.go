@@ -10,7 +10,7 @@ import (
 
 // trafficMeasures are the shapes of traffic that applications have, all but random with JSON events.
 // "-measures traffic" selects them together.
-var trafficMeasures = []string{"lz4", "small", "waiting", "large", "random", "backlog"}
+var trafficMeasures = []string{"lz4", "encoded", "small", "waiting", "large", "random", "backlog"}
 
 const (
 	javaBatchBytes   = 16 << 10 // the default batch.size of Java's producer
@@ -25,6 +25,10 @@ var producerShapes = map[string]func(*load.Spec){
 	"large": func(*load.Spec) {},
 	"lz4":   func(s *load.Spec) { s.Codec = "lz4" },
 	"small": func(s *load.Spec) { s.BatchBytes = javaBatchBytes },
+	"encoded": func(s *load.Spec) {
+		s.Role = "encoded"
+		s.Records *= 2 // It is faster, and would end too soon.
+	},
 	"random": func(s *load.Spec) {
 		s.JSON = false
 		s.Compressible = 0
@@ -129,6 +133,7 @@ func (m *measurement) readBacklog(ctx context.Context, measure, topic string) er
 func trafficMetrics() []metric {
 	return slices.Concat(
 		rateMetrics("lz4", "lz4 from the producer, records acknowledged"),
+		rateMetrics("encoded", "lz4 batches that were encoded beforehand, records acknowledged"),
 		rateMetrics("small", "batches of 16 KiB, records acknowledged"),
 		rateMetrics("waiting", "producers that wait for each record, records acknowledged"),
 		rateMetrics("large", "large uncompressed batches, records acknowledged"),

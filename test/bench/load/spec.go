@@ -16,7 +16,7 @@ import (
 // Spec describes one client process's load on a new topic.
 type Spec struct {
 	Access
-	Role         string        `json:"role"` // produce, post, commit, consume, share or tail (a consumer beside producers)
+	Role         string        `json:"role"` // produce, encoded, post, commit, consume, share or tail (a consumer beside producers)
 	Address      string        `json:"address"`
 	Buffered     int           `json:"buffered"` // records that a producer may hold; 0: franz-go's default
 	Topic        string        `json:"topic"`
@@ -58,6 +58,8 @@ func Run(ctx context.Context, spec Spec) (Result, error) {
 	switch spec.Role {
 	case "produce":
 		result, err = runProduce(ctx, spec)
+	case "encoded":
+		result, err = runEncoded(ctx, spec)
 	case "post":
 		result, err = runPosts(ctx, spec)
 	case "commit":

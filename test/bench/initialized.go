@@ -16,12 +16,14 @@ func (o *options) comparesInit() bool { return slices.Contains(o.Systems, system
 func (o *options) completeInit() error {
 	o.TLS = true
 	o.AOF = "everysec" // as the child Redis has it
-	if o.Profile != "" {
-		return errors.New("-profile does not support the system init, whose HTTP port needs a login: use perf")
+
+	measures := trafficMeasures
+	if !o.Replicated {
+		measures = append([]string{"table", "restart"}, trafficMeasures...)
 	}
 	return errors.Join(
 		onlyKnown("system beside init", o.Systems, []string{system.InitName, "kafka"}),
-		onlyKnown("measure for init", o.Measures, trafficMeasures))
+		onlyKnown("measure for init", o.Measures, measures))
 }
 
 func (r *runner) addInit(ports *system.Ports) error {

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/korvet-io/korvet/test/bench/load"
 	"github.com/korvet-io/korvet/test/bench/system"
 )
 
@@ -44,7 +45,7 @@ func (m *measurement) counter(ctx context.Context, name string) (float64, error)
 }
 
 func readCounter(ctx context.Context, url, name string) (float64, error) {
-	resp, err := get(ctx, url)
+	resp, err := get(ctx, load.Access{}, url)
 	if err != nil {
 		return 0, err
 	}
@@ -68,18 +69,18 @@ func readCounter(ctx context.Context, url, name string) (float64, error) {
 	return sum, lines.Err()
 }
 
-// startProfile takes a CPU profile of the broker if -profile selects measure. load names the profile's file. The
+// startProfile takes a CPU profile of the broker if -profile selects measure. part names the profile's file. The
 // returned function waits for the profile.
-func (m *measurement) startProfile(ctx context.Context, measure, load string) (wait func() error) {
+func (m *measurement) startProfile(ctx context.Context, measure, part string) (wait func() error) {
 	broker, isKorvet := m.system.(interface{ URL(path string) string })
 	if measure != m.Profile || !isKorvet {
 		return func() error { return nil }
 	}
-	name := fmt.Sprintf("%s-%s.prof", load, m.shape.slug())
+	name := fmt.Sprintf("%s-%s.prof", part, m.shape.slug())
 	path := filepath.Join(m.out, name)
 	done := make(chan error, 1)
 	go func() {
-		done <- saveProfile(ctx,
+		done <- saveProfile(ctx, m.admin(),
 			broker.URL(fmt.Sprintf("/debug/pprof/profile?seconds=%d", int(m.ProfileFor.Seconds()))), path)
 	}()
 	return func() error {
@@ -91,8 +92,8 @@ func (m *measurement) startProfile(ctx context.Context, measure, load string) (w
 	}
 }
 
-func saveProfile(ctx context.Context, url, path string) error {
-	resp, err := get(ctx, url)
+func saveProfile(ctx context.Context, access load.Access, url, path string) error {
+	resp, err := get(ctx, access, url)
 	if err != nil {
 		return err
 	}
@@ -111,12 +112,8 @@ func saveProfile(ctx context.Context, url, path string) error {
 	return file.Close()
 }
 
-func get(ctx context.Context, url string) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := http.DefaultClient.Do(request)
+func get(ctx context.Context, access load.Access, url string) (io.ReadCloser, error) {
+	resp, err := access.Get(ctx, url)
 	if err != nil {
 		return nil, err
 	}

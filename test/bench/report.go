@@ -115,7 +115,7 @@ func (r *runner) columns() (systems []string, ratios [][2]string) {
 
 	for _, pair := range [][2]string{
 		{"korvet", "raw"}, {"korvet", "kafka"}, {"batch", "kafka"}, {"default", "kafka"}, {"default-batch", "kafka"},
-		{"batch-lz4", "kafka"}, {"batch-lz4", "kafka-lz4"}, {"default-batch-lz4", "kafka-lz4"},
+		{"init", "kafka"}, {"batch-lz4", "kafka"}, {"batch-lz4", "kafka-lz4"}, {"default-batch-lz4", "kafka-lz4"},
 		{"default-batch", "default-batch" + system.PreviousSuffix},
 	} {
 		if slices.Contains(systems, pair[0]) && slices.Contains(systems, pair[1]) {

@@ -110,7 +110,7 @@ func (m *measurement) timeOutage(
 	var took time.Duration
 	served := make(chan error, 1)
 	awaitService := func() {
-		produceErr := load.FirstProduce(ctx, m.system.Address(), probe)
+		produceErr := m.admin().FirstProduce(ctx, m.system.Address(), probe)
 		err := m.admin().AwaitLeaders(ctx, m.system.Address(), topic, int32(m.shape.Partitions))
 		took = time.Since(began)
 		served <- errors.Join(produceErr, err)
@@ -154,9 +154,10 @@ func (m *measurement) readBack(ctx context.Context, spec load.Spec) error {
 func (j *targetSet) restarts() {
 	for _, of := range j.samples.order {
 		isOutage := of.Metric == "restart.clean" || of.Metric == "restart.killed"
+		isOneMachine := strings.HasPrefix(of.System, "default") || of.System == system.InitName
 		ours, _ := j.median(of.System, of.Metric, of.Scenario)
 		kafka, _ := j.median("kafka", of.Metric, of.Scenario)
-		if isOutage && strings.HasPrefix(of.System, "default") && kafka > 0 {
+		if isOutage && isOneMachine && kafka > 0 {
 			j.add(of.System+": "+of.Metric, ours/kafka, 1.5, false, "of kafka")
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/korvet-io/korvet/test/bench/load"
 	"github.com/korvet-io/korvet/test/bench/proc"
 	"github.com/korvet-io/korvet/test/bench/system"
 )
@@ -25,7 +24,7 @@ func (r *runner) measureStart(ctx context.Context, s system.System, counted bool
 		runner: r, system: s, name: s.Name(), processes: s.Processes, shape: scenario{Partitions: 1}, counted: counted,
 	}
 	return m.withTopic(ctx, func(topic string) error {
-		if err := load.FirstProduce(ctx, s.Address(), topic); err != nil {
+		if err := m.admin().FirstProduce(ctx, s.Address(), topic); err != nil {
 			return err
 		}
 		var began time.Time
@@ -34,7 +33,7 @@ func (r *runner) measureStart(ctx context.Context, s system.System, counted bool
 		err := s.Restart(ctx, func() {
 			began = time.Now()
 			go func() {
-				err := load.FirstProduce(ctx, s.Address(), topic)
+				err := m.admin().FirstProduce(ctx, s.Address(), topic)
 				took = time.Since(began)
 				first <- err
 			}()

@@ -29,8 +29,8 @@ func (r *runner) runTable(ctx context.Context) error {
 	if !r.wanted["table"] {
 		return nil
 	}
-	if _, err := exec.LookPath("kcat"); err != nil || r.TLS {
-		r.note("the table measure is left out: it needs kcat in PATH, and does not use TLS")
+	if _, err := exec.LookPath("kcat"); err != nil || r.TLS && !r.comparesInit() {
+		r.note("the table measure is left out: it needs kcat in PATH, and has TLS only with the system init")
 		return nil
 	}
 
@@ -47,7 +47,7 @@ func (r *runner) runTable(ctx context.Context) error {
 			defer connect.StopWorker()
 			lakes = append(lakes, connect)
 		default:
-			r.note("the table measure covers the systems default, default-batch and kafka")
+			r.note("the table measure covers the systems default, default-batch, init and kafka")
 		}
 	}
 
@@ -135,7 +135,7 @@ func (m *measurement) primeTable(ctx context.Context, lake system.Lake, priming 
 	create := func(topic string, partitions int32, settings map[string]*string) error {
 		return m.admin().CreateTopic(ctx, lake.Address(), topic, partitions, 1, settings)
 	}
-	if err := lake.StartTable(create, priming.kind.name, int32(m.shape.Partitions)); err != nil {
+	if err := lake.StartTable(create, priming.kind.topic(), int32(m.shape.Partitions)); err != nil {
 		return tableState{}, err
 	}
 
@@ -143,7 +143,7 @@ func (m *measurement) primeTable(ctx context.Context, lake system.Lake, priming 
 	if err != nil || state.rows > 0 {
 		return state, err
 	}
-	if err := priming.send(ctx, lake); err != nil {
+	if err := priming.send(ctx, lake, m.application()); err != nil {
 		return state, err
 	}
 	return awaitRows(ctx, lake, priming.kind, priming.events)
@@ -153,7 +153,7 @@ func (m *measurement) primeTable(ctx context.Context, lake system.Lake, priming 
 // interval, so that it pays for the work that follows a commit, and notices rows that are committed twice.
 func (m *measurement) timeTable(ctx context.Context, lake system.Lake, input eventFile, rows int64) (tableState, error) {
 	began := time.Now()
-	if err := input.send(ctx, lake); err != nil {
+	if err := input.send(ctx, lake, m.application()); err != nil {
 		return tableState{}, err
 	}
 	acknowledged := time.Now()

@@ -12,7 +12,7 @@ import (
 	"github.com/korvet-io/korvet/test/bench/system"
 )
 
-// eventKind is a shape of JSON events for the table measure. Its name is also that of their topic.
+// eventKind is a shape of JSON events for the table measure.
 type eventKind struct {
 	name    string
 	bytes   int
@@ -32,6 +32,9 @@ func eventKindNames() (names []string) {
 	}
 	return names
 }
+
+// topic is within the ACLs of the system init, and needs no quotes as a table's name.
+func (k eventKind) topic() string { return "bench_" + k.name }
 
 func (k eventKind) shape() scenario {
 	return scenario{Size: k.bytes, Partitions: 12, Producers: 1, Events: k.name}
@@ -60,9 +63,10 @@ func (r *runner) writeEvents(kind eventKind, events int) (eventFile, error) {
 	return eventFile{kind: kind, path: file.Name(), events: int64(events), bytes: size}, err
 }
 
-func (f eventFile) send(ctx context.Context, to system.System) error {
-	out, err := exec.CommandContext(ctx, "kcat", "-P", "-b", to.Address(), "-t", f.kind.name, "-K|", "-z", "lz4",
-		"-X", "enable.idempotence=true", "-l", f.path).CombinedOutput()
+func (f eventFile) send(ctx context.Context, to system.System, access load.Access) error {
+	arguments := append(access.KcatArguments(),
+		"-P", "-b", to.Address(), "-t", f.kind.topic(), "-K|", "-z", "lz4", "-X", "enable.idempotence=true", "-l", f.path)
+	out, err := exec.CommandContext(ctx, "kcat", arguments...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("kcat: %w: %s", err, out)
 	}

@@ -35,7 +35,7 @@ func (c *columnType) UnmarshalJSON(text []byte) error {
 }
 
 func loadTable(ctx context.Context, lake system.Lake, kind eventKind) (tableState, error) {
-	text, err := lake.TableMetadata(ctx, kind.name)
+	text, err := lake.TableMetadata(ctx, kind.topic())
 	if err != nil || text == nil {
 		return tableState{}, err
 	}
@@ -100,9 +100,6 @@ func (s tableState) check(kind eventKind, rows int64, isTyped bool) error {
 
 // awaitRows waits until the table has the given rows, and checks it.
 func awaitRows(ctx context.Context, lake system.Lake, kind eventKind, rows int64) (tableState, error) {
-	korvet, isKorvet := lake.(*system.Default)
-	isTyped := isKorvet && korvet.TableFormat == "auto"
-
 	deadline := time.Now().Add(tierTimeout)
 	for {
 		state, err := loadTable(ctx, lake, kind)
@@ -110,7 +107,7 @@ func awaitRows(ctx context.Context, lake system.Lake, kind eventKind, rows int64
 			return state, err
 		}
 		if state.rows >= rows || time.Now().After(deadline) {
-			return state, state.check(kind, rows, isTyped)
+			return state, state.check(kind, rows, lake.TypesValues())
 		}
 		if err := wait(ctx, 100*time.Millisecond); err != nil {
 			return state, err

@@ -64,10 +64,9 @@ func (a Access) DeleteTopic(ctx context.Context, address, topic string) error {
 }
 
 // FirstProduce retries a produce to an existing topic every few milliseconds, until a starting broker accepts it.
-func FirstProduce(ctx context.Context, address, topic string) error {
+func (a Access) FirstProduce(ctx context.Context, address, topic string) error {
 	soon := 2 * time.Millisecond
-	client, err := kgo.NewClient(
-		kgo.SeedBrokers(address),
+	client, err := a.NewClient(address,
 		kgo.DefaultProduceTopic(topic),
 		kgo.DisableIdempotentWrite(),
 		kgo.ProducerLinger(0),

@@ -61,6 +61,8 @@ func (c *Connect) StartTable(create CreateTopic, topic string, partitions int32)
 	tasks := min(runtime.NumCPU(), int(partitions))
 	worker := fmt.Appendf(nil, workerProperties, c.Address(), local(c.RESTPort), c.path("connect.offsets"))
 	sink := fmt.Appendf(nil, sinkProperties, tasks, topic, c.path("lake"), CommitInterval.Milliseconds(), c.Address())
+	worker = append(worker, c.tlsProperties("", "consumer.", "producer.", "admin.")...)
+	sink = append(sink, c.tlsProperties("iceberg.kafka.")...)
 	err := errors.Join(
 		create(topic, partitions, nil),
 		create("control-"+topic, 1, nil),
@@ -74,6 +76,19 @@ func (c *Connect) StartTable(create CreateTopic, topic string, partitions int32)
 	c.worker, err = startProcess(c.path("connect.log"), "java", "-Xms256M", "-Xmx2G", "-cp", c.ClassPath,
 		"org.apache.kafka.connect.cli.ConnectStandalone", c.path("worker.properties"), c.path("sink.properties"))
 	return err
+}
+
+// tlsProperties let the clients with these prefixes reach a Kafka that has only TLS.
+func (c *Connect) tlsProperties(prefixes ...string) (lines []byte) {
+	if c.OnlyTLS == "" {
+		return nil
+	}
+
+	const properties = "%[1]ssecurity.protocol=SSL\n%[1]sssl.truststore.type=PEM\n%[1]sssl.truststore.location=%[2]s\n"
+	for _, prefix := range prefixes {
+		lines = fmt.Appendf(lines, properties, prefix, c.OnlyTLS)
+	}
+	return lines
 }
 
 func (c *Connect) path(name string) string { return filepath.Join(c.Dir, name) }
@@ -104,6 +119,9 @@ func (c *Connect) TableMetadata(_ context.Context, topic string) ([]byte, error)
 func (c *Connect) metadataFile(topic string, version int) string {
 	return c.path(fmt.Sprintf("lake/bench/%s/metadata/v%d.metadata.json", topic, version))
 }
+
+// TypesValues implements Lake. The sink keeps times as text.
+func (c *Connect) TypesValues() bool { return false }
 
 // DataDir implements Lake.
 func (c *Connect) DataDir() string { return c.Dir }

@@ -56,7 +56,7 @@ func (i *Initialized) createApplication(ctx context.Context, adminDir string) er
 	}
 	i.Admin = load.Access{Certificate: filepath.Join(adminDir, "ca.pem"), User: "admin", Password: strings.TrimSpace(string(password))}
 
-	out, err := i.run(ctx, "users", "create-app", "bench", "--write", "bench-*", "--read", "bench-*", "--json", "-b", i.Address(),
+	out, err := i.run(ctx, "users", "create-app", "bench", "--write", "bench*", "--read", "bench*", "--json", "-b", i.Address(),
 		"--tls-ca-file", i.Admin.Certificate, "--sasl-username", i.Admin.User, "--sasl-password-file", passwordFile)
 	if err != nil {
 		return err

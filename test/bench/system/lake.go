@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/korvet-io/korvet/test/bench/load"
 )
 
 // CommitInterval is the sink's commit interval, and korvet's target lag.
@@ -21,6 +23,8 @@ type Lake interface {
 	StartTable(create CreateTopic, topic string, partitions int32) error
 	// TableMetadata returns the table's current metadata file, or nil if there is no table yet.
 	TableMetadata(ctx context.Context, topic string) ([]byte, error)
+	// TypesValues reports whether times and nested values get columns of their types, and not of text.
+	TypesValues() bool
 	// DataDir holds the log and the table.
 	DataDir() string
 }
@@ -31,21 +35,52 @@ type CreateTopic func(topic string, partitions int32, settings map[string]*strin
 // StartTable implements Lake.
 func (d *Default) StartTable(create CreateTopic, topic string, partitions int32) error {
 	settings := map[string]*string{
-		"remote.storage.enable":                new("true"),
-		"remote.storage.iceberg.value.format":  new(d.TableFormat),
-		"remote.storage.iceberg.target.lag.ms": new(strconv.FormatInt(CommitInterval.Milliseconds(), 10)),
+		"remote.storage.enable":               new("true"),
+		"remote.storage.iceberg.value.format": new(d.TableFormat),
 	}
+	maps.Copy(settings, lagSettings())
 	maps.Copy(settings, d.TopicSettings())
 	return create(topic, partitions, settings)
 }
 
-// TableMetadata implements Lake. It asks the REST catalog.
+// TableMetadata implements Lake.
 func (d *Default) TableMetadata(ctx context.Context, topic string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, d.URL("/iceberg/v1/namespaces/korvet/tables/"+topic), nil)
-	if err != nil {
-		return nil, err
+	return askCatalog(ctx, load.Access{}, d.URL(tablesPath+topic))
+}
+
+// TypesValues implements Lake.
+func (d *Default) TypesValues() bool { return d.TableFormat == "auto" }
+
+// DataDir implements Lake.
+func (d *Default) DataDir() string { return d.Dir }
+
+// StartTable implements Lake. The settings of korvet init give every topic an auto table.
+func (i *Initialized) StartTable(create CreateTopic, topic string, partitions int32) error {
+	return create(topic, partitions, lagSettings())
+}
+
+// TableMetadata implements Lake.
+func (i *Initialized) TableMetadata(ctx context.Context, topic string) ([]byte, error) {
+	return askCatalog(ctx, i.Admin, i.URL(tablesPath+topic))
+}
+
+// TypesValues implements Lake.
+func (i *Initialized) TypesValues() bool { return true }
+
+// DataDir implements Lake.
+func (i *Initialized) DataDir() string { return i.Dir }
+
+func lagSettings() map[string]*string {
+	return map[string]*string{
+		"remote.storage.iceberg.target.lag.ms": new(strconv.FormatInt(CommitInterval.Milliseconds(), 10)),
 	}
-	resp, err := http.DefaultClient.Do(request)
+}
+
+const tablesPath = "/iceberg/v1/namespaces/korvet/tables/"
+
+// askCatalog returns the metadata of a table in korvet's REST catalog, or nil if there is no such table.
+func askCatalog(ctx context.Context, access load.Access, url string) ([]byte, error) {
+	resp, err := access.Get(ctx, url)
 	if err != nil {
 		return nil, err
 	}
@@ -62,6 +97,3 @@ func (d *Default) TableMetadata(ctx context.Context, topic string) ([]byte, erro
 	err = json.NewDecoder(resp.Body).Decode(&table)
 	return table.Metadata, err
 }
-
-// DataDir implements Lake.
-func (d *Default) DataDir() string { return d.Dir }

@@ -20,6 +20,7 @@ FUZZTIME ?= 30s
 NEW_SEED = seed=$${KORVET_TEST_SEED:-$$(date +%s)}; echo "KORVET_TEST_SEED=$$seed"; KORVET_TEST_SEED=$$seed
 # Options of the benchmark, for instance: make bench ARGS='-systems raw,korvet -sizes 100 -rounds 3'
 # or: make bench PROFILE=production ARGS='-brokers 3 -megabytes 1000'
+# or, for every figure in the README: make bench PROFILE=readme
 ARGS ?=
 # Which benchmarks of test/production PROFILE=production runs.
 BENCH ?= MainJob
@@ -140,7 +141,9 @@ vulncheck: ## report the known vulnerabilities in the code that korvet calls (ne
 
 .PHONY: bench
 bench: build ## measure the raw ceiling, korvet and, with KORVET_BENCH_KAFKA, Apache Kafka (docs/reference/benchmarks.md)
-ifeq ($(PROFILE),production)
+ifeq ($(PROFILE),readme)
+	scripts/bench-readme.sh $(ARGS)
+else ifeq ($(PROFILE),production)
 	env -u KORVET_BENCH_KAFKA KORVET_TEST_BINARY=$(CURDIR)/bin/korvet go test ./test/production -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 1h $(ARGS)
 else
 	$(GO_BUILD) -o bin/bench ./test/bench

@@ -71,7 +71,8 @@ func measurePauses(b *testing.B, network *harness.Network, kind peerFault, dista
 	writer.awaitSteady()
 	writer.takeLongestPause()
 
-	end := kind.strike(p.Machines[(p.Primary().ID+distance)%peerCount])
+	end := sync.OnceFunc(kind.strike(p.Machines[(p.Primary().ID+distance)%peerCount]))
+	defer end() // The later cases share the network, so a failure must not leave it cut.
 	time.Sleep(shortestFault)
 	writer.awaitSteady()
 	b.ReportMetric(writer.takeLongestPause().Seconds(), "during-s")

@@ -146,19 +146,19 @@ func TestSentinelWithoutAStoreIsBackedUpUnderTraffic(t *testing.T) {
 }
 
 func TestABackupIsTheWayBackFromAnUpgrade(t *testing.T) {
-	startRelease := func(s *site) *site {
-		o := s.options()
-		o.Binary = harness.Release(t, harness.Format6)
-		s.broker = harness.Start(t, o)
-		return s
-	}
-	s := startRelease(newSite(t, quick...))
+	t.Run("0.6.0", func(t *testing.T) { upgradeAndGoBack(t, harness.Format6, 6) })
+	t.Run("0.7.0", func(t *testing.T) { upgradeAndGoBack(t, harness.Format7, 7) })
+}
+
+func upgradeAndGoBack(t *testing.T, commit string, format int) {
+	release := harness.Release(t, commit)
+	s := newSite(t, quick...).startBinary(release)
 	traffic := s.newTraffic()
 	traffic.send(10)
 	s.awaitCopy("tiered", "compacted")
 	target := t.TempDir()
-	if got := s.backUp(target).StorageFormat; got != 6 {
-		t.Errorf("the backup has the storage format %d, want 6", got)
+	if got := s.backUp(target).StorageFormat; got != format {
+		t.Errorf("the backup has the storage format %d, want %d", got, format)
 	}
 
 	s.broker.Stop()
@@ -166,7 +166,7 @@ func TestABackupIsTheWayBackFromAnUpgrade(t *testing.T) {
 	s.broker.Stop()
 
 	must(t, os.RemoveAll(s.dir))
-	traffic.expectAt(startRelease(s.restore(target)), 10, 10)
+	traffic.expectAt(s.restore(target).startBinary(release), 10, 10)
 	s.awaitCopy("tiered", "compacted")
 }
 

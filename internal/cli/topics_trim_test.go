@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestTopicsTrimRemovesTheOldestRecordsByCountAndByTime(t *testing.T) {
+func TestTopicsTrimRemovesTheOldestRecordsByCountTimeAndOffset(t *testing.T) {
 	w := newGroupsWorld(t)
 	for topic, policy := range map[string]string{"settings": "compact", "both": "compact,delete"} {
 		if _, err := w.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": &policy},

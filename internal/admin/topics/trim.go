@@ -22,12 +22,21 @@ import (
 var ErrCompacted = errors.New("it is compacted (cleanup.policy=compact), its records stay until newer ones of the " +
 	"same key replace them; with compact,delete it can be trimmed")
 
+// TrimRule says where the log starts after a trim.
+type TrimRule int
+
+const (
+	ByCount  TrimRule = iota // Keep records before the end
+	ByTime                   // at the first record at or after the time Before
+	ByOffset                 // at the offset Before
+)
+
 // TrimOptions select partitions and their new log start.
 type TrimOptions struct {
 	kafkaadmin.Selection
-	ByTime bool
-	Keep   int64 // records to keep at the end of each partition, unless ByTime
-	Before int64 // with ByTime: the log starts at the first record at or after this time, in Unix milliseconds
+	Rule   TrimRule
+	Keep   int64
+	Before int64 // a time in Unix milliseconds, or an offset
 	DryRun bool
 }
 
@@ -55,7 +64,7 @@ type TrimmedPartition struct {
 // deletes reports whether DeleteRecords is sent to a partition. That also removes its table's history, so it is sent
 // to an empty log only if nothing is to be kept.
 func (o TrimOptions) deletes(p TrimmedPartition) bool {
-	keepsNothing := !o.ByTime && o.Keep == 0
+	keepsNothing := o.Rule == ByCount && o.Keep == 0
 	return p.To > p.From || keepsNothing && p.To > 0
 }
 
@@ -83,7 +92,7 @@ func Trim(ctx context.Context, client *kgo.Client, o TrimOptions) (*TrimResult, 
 		return nil, err
 	}
 	result := &TrimResult{Topic: o.Topic, DryRun: o.DryRun, Partitions: plan}
-	if !o.ByTime && o.Keep > 0 {
+	if o.Rule == ByCount && o.Keep > 0 {
 		result.Warning, err = keepRecords(ctx, client, o, plan)
 		if err != nil {
 			return nil, err
@@ -155,10 +164,21 @@ func planTrim(ctx context.Context, client *kadm.Client, o TrimOptions) ([]Trimme
 		if err := cmp.Or(start.Err, end.Err, first.Err); err != nil {
 			return nil, kafkaadmin.TopicError(fmt.Sprintf("list offsets of partition %d of", p), topic, err, "")
 		}
-		to := end.Offset - o.Keep
-		if o.ByTime {
+
+		var to int64
+		switch o.Rule {
+		case ByCount:
+			to = end.Offset - o.Keep
+		case ByTime:
 			to = min(first.Offset, end.Offset)
+		case ByOffset:
+			to = o.Before
 		}
+		if to > end.Offset {
+			return nil, fmt.Errorf("trim topic %s: offset %d is past the end of partition %d, which is %d",
+				topic, to, p, end.Offset)
+		}
+
 		to = max(to, start.Offset)
 		plan = append(plan, TrimmedPartition{Partition: p, From: start.Offset, To: to, Removed: to - start.Offset,
 			LogEnd: end.Offset})
@@ -167,7 +187,7 @@ func planTrim(ctx context.Context, client *kadm.Client, o TrimOptions) ([]Trimme
 }
 
 func (o TrimOptions) listOffsets(ctx context.Context, client *kadm.Client) (kafkaadmin.Offsets, error) {
-	if o.ByTime {
+	if o.Rule == ByTime {
 		return kafkaadmin.ListOffsetsAt(ctx, client, o.Before, o.Topic)
 	}
 	return kafkaadmin.ListOffsets(ctx, client, o.Topic)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -26,6 +27,7 @@ type trimFlags struct {
 	broker       connection.Flags
 	keep         int64
 	before       string
+	beforeOffset int64
 	partitions   []int32
 	dryRun, json bool
 	timeout      time.Duration
@@ -34,17 +36,18 @@ type trimFlags struct {
 func newTrim(e *process.Env) *cobra.Command {
 	var f trimFlags
 	cmd := &cobra.Command{
-		Use:   "trim TOPIC --keep N|--before TIME",
-		Short: "Remove a topic's oldest records, by count or by time",
+		Use:   "trim TOPIC --keep N|--before TIME|--before-offset OFFSET",
+		Short: "Remove a topic's oldest records, by count, time or offset",
 		Long: `Remove a topic's oldest records by raising the log start offset of each partition. --keep counts records back from
-the end, which it reads for that. --before keeps everything from the first record whose timestamp is at or after TIME.
-TIME is one of
+the end, which it reads for that. --before-offset keeps OFFSET and the records after it, in one partition. --before
+keeps everything from the first record whose timestamp is at or after TIME. TIME is one of
   2026-01-31T08:00:00+01:00   a time as in RFC 3339
   2026-01-31                  the start of a day in UTC
   7d, 36h, 1d12h, PT1H        an age
   1769842800000               milliseconds since 1970`,
 		Example: `  korvet topics trim orders --keep 1000000
-  korvet topics trim orders --before 7d --partition 0,1 --dry-run`,
+  korvet topics trim orders --before 7d --partition 0,1 --dry-run
+  korvet topics trim orders --before-offset 5000 --partition 2`,
 		Args: usage.OneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			job, err := f.job(args[0], cmd.Flags().Changed, time.Now())
@@ -65,6 +68,7 @@ TIME is one of
 	f.broker.Define(flags)
 	flags.Int64Var(&f.keep, "keep", 0, "number of `records` to keep in each partition")
 	flags.StringVar(&f.before, "before", "", "remove records older than this `time`")
+	flags.Int64Var(&f.beforeOffset, "before-offset", 0, "remove records below this `offset`; needs one --partition")
 	flags.Int32SliceVar(&f.partitions, "partition", nil, "comma-separated partition `numbers` (default all)")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be removed")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
@@ -75,25 +79,35 @@ TIME is one of
 // job validates the flags. changed reports whether a flag was given.
 func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) (topics.TrimOptions, error) {
 	job := topics.TrimOptions{Selection: kafkaadmin.Selection{Topic: topic, Partitions: f.partitions},
-		ByTime: changed("before"), Keep: f.keep, DryRun: f.dryRun}
+		Keep: f.keep, DryRun: f.dryRun}
+	rules := slices.DeleteFunc([]string{"keep", "before", "before-offset"}, func(name string) bool { return !changed(name) })
 	switch {
-	case changed("keep") == job.ByTime:
-		return job, errors.New("trim needs one of --keep and --before")
+	case len(rules) != 1:
+		return job, errors.New("trim needs one of --keep, --before and --before-offset")
 	case f.keep < 0:
 		return job, fmt.Errorf("--keep must not be negative: %d", f.keep)
+	case f.beforeOffset < 0:
+		return job, fmt.Errorf("--before-offset must not be negative: %d", f.beforeOffset)
+	case changed("before-offset") && len(f.partitions) != 1:
+		return job, errors.New("--before-offset needs one --partition, because each partition has its own offsets")
 	}
 	for _, p := range f.partitions {
 		if p < 0 {
 			return job, fmt.Errorf("--partition must not be negative: %d", p)
 		}
 	}
-	if !job.ByTime {
-		return job, nil
-	}
-	var err error
-	job.Before, err = units.ParseTime(f.before, now)
-	if err != nil {
-		return job, fmt.Errorf("--before: %q %w", f.before, err)
+
+	switch {
+	case changed("before"):
+		before, err := units.ParseTime(f.before, now)
+		if err != nil {
+			return job, fmt.Errorf("--before: %q %w", f.before, err)
+		}
+		job.Rule = topics.ByTime
+		job.Before = before
+	case changed("before-offset"):
+		job.Rule = topics.ByOffset
+		job.Before = f.beforeOffset
 	}
 	return job, nil
 }

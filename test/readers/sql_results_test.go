@@ -70,6 +70,18 @@ func TestSQLShowsTextInATerminal(t *testing.T) {
 	s.expectParts(s.run("", "sql", query), `M\xC3\xBCller`)
 }
 
+func TestSQLPrintsNoColoursToAPipe(t *testing.T) {
+	t.Parallel()
+	s := startShell(t)
+	s.run("", "topics", "create", "notes", "--table", "json")
+
+	for _, got := range []string{s.run("", "sql", "DESCRIBE notes"), s.run(".tables\n", "sql")} {
+		if !strings.Contains(got, "notes") || strings.Contains(got, "\x1b") {
+			t.Errorf("want the table's name and no escape character in %q", got)
+		}
+	}
+}
+
 func TestSQLPrintsCSVForSpreadsheets(t *testing.T) {
 	t.Parallel()
 	s := startShell(t)

@@ -21,6 +21,9 @@ const wholeResults = "SET streaming_buffer_size = '1TB'; "
 // arguments returns DuckDB's options, which it processes in order.
 func (s *Session) arguments(setup string) []string {
 	args := []string{"-cmd", setup}
+	if !s.printsToTerminal() {
+		args = append(args, "-cmd", ".highlight off") // DuckDB colours DESCRIBE and .tables even in a pipe.
+	}
 	if s.Format != "" {
 		args = append(args, string(s.Format))
 	}

@@ -103,7 +103,7 @@ func TestASurvivorBeginsANewClusterOnlyOnRequest(t *testing.T) {
 	for _, m := range lost {
 		m.Launch()
 	}
-	awaitRefusal(t, lost[0], "#after-the-loss-of-most-machines")
+	awaitRefusal(t, lost[0], "korvet docs runbooks/most-machines-lost")
 
 	for _, m := range p.Machines {
 		m.Stop()

@@ -20,7 +20,7 @@ unpack_binary() {
 package_release() {
   local tree=$work/$2 nfpm
   mkdir -p "$tree/dist/stage/completions"
-  git archive "$1" LICENSE deploy docs | tar -x -C "$tree"
+  git archive "$1" | tar -x -C "$tree"
   cp "$(go run ./test/harness/cmd/prepare "$1")" "$tree/dist/stage/korvet"
   touch "$tree"/dist/stage/{README.md,THIRD_PARTY_LICENSES,completions/korvet.{bash,zsh,fish}}
 

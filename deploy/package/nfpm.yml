@@ -45,5 +45,5 @@ contents:
   - {src: dist/stage/THIRD_PARTY_LICENSES, dst: /usr/share/doc/korvet/}
   - {src: dist/stage/*.md, dst: /usr/share/doc/korvet/}
   - {src: deploy, dst: /usr/share/doc/korvet/deploy, type: tree}
-  - {src: docs, dst: /usr/share/doc/korvet/docs, type: tree}
+  - {src: dist/stage/docs, dst: /usr/share/doc/korvet/docs, type: tree}
   - {src: examples, dst: /usr/share/doc/korvet/examples, type: tree}

@@ -15,7 +15,7 @@ import (
 )
 
 // NewestFormat is the storage format that this version supports, and that a new installation records in korvet:meta.
-const NewestFormat = 8
+const NewestFormat = 9
 
 // ErrNewerFormat means that the installation was upgraded beyond this version. The process must stop.
 var ErrNewerFormat = errors.New("run the version that wrote it, or choose another korvet.namespace")

@@ -22,8 +22,8 @@ func TestOpenRefusesAForeignNamespace(t *testing.T) {
 		{"a marker that is not a hash", []string{"SET", "korvet:meta", "x"}, []string{"korvet:meta is a string"}},
 		{"a marker without format", []string{"HSET", "korvet:meta", "a", "b"},
 			[]string{"korvet:meta has no layout format"}},
-		{"a newer layout", []string{"HSET", "korvet:meta", "format", "9", "cluster_id", "c"},
-			[]string{"korvet:meta", "format 9 is newer than 8"}},
+		{"a newer layout", []string{"HSET", "korvet:meta", "format", "10", "cluster_id", "c"},
+			[]string{"korvet:meta", "format 10 is newer than 9"}},
 	} {
 		redis.Do("FLUSHALL")
 		redis.Do(c.setup...)

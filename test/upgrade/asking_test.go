@@ -31,7 +31,7 @@ func TestCommandsSayThatABrokerIsTooOldToAskAndUpgradeItLater(t *testing.T) {
 	}
 
 	b.Upgrade()
-	expect("upgrade --dry-run", false, "from 7 to 8. Nothing was changed")
-	expect("upgrade", false, "Upgraded the storage format from 7 to 8")
+	expect("upgrade --dry-run", false, "from 7 to 9. Nothing was changed")
+	expect("upgrade", false, "Upgraded the storage format from 7 to 9")
 	expect("topics create rides --table auto", false, "created")
 }

@@ -24,18 +24,18 @@ func TestUpgradeToFormat3WaitsForOldBrokersAndWorkers(t *testing.T) {
 			return strings.Contains(out, want) && !strings.Contains(out, unwanted)
 		})
 	}
-	await(b.Addr+" does not support storage format 8", "Upgraded", "--dry-run")
+	await(b.Addr+" does not support storage format 9", "Upgraded", "--dry-run")
 	b.Upgrade()
 	await("worker worker/", "broker", "--dry-run")
 	worker.Upgrade()
 	redistest.Eventually(t, "the new worker has a lease", func() bool {
-		return strings.Contains(b.Redis.Text("HGET", "korvet:storage:worker", "owner"), "format-8")
+		return strings.Contains(b.Redis.Text("HGET", "korvet:storage:worker", "owner"), "format-9")
 	})
-	await("from 2 to 8", "does not support")
+	await("from 2 to 9", "does not support")
 
 	out, err := run(t, old, "worker", "--korvet.http.host=127.0.0.1", "--korvet.http.port=0",
 		"--korvet.redis.uri="+b.Redis.URI())
-	if err == nil || !strings.Contains(out, "format 8 is newer than 2") {
+	if err == nil || !strings.Contains(out, "format 9 is newer than 2") {
 		t.Errorf("the old release after the upgrade: error %v, output %s", err, out)
 	}
 	job.Produce(t, 1e5)

@@ -71,7 +71,7 @@ func TestFormat5MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 		}
 	})
 
-	if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 5 to 8") {
+	if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 5 to 9") {
 		t.Errorf("korvet upgrade: %s", out)
 	}
 	harness.Command(t, protect...)

@@ -44,7 +44,7 @@ func TestFormat6MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 	l.exercise(t)
 
 	upgradeMembers(t, cluster, l, func() {})
-	if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 6 to 8") {
+	if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 6 to 9") {
 		t.Errorf("korvet upgrade: %s", out)
 	}
 

@@ -42,7 +42,7 @@ func TestUpgradeWaitsForOldProcesses(t *testing.T) {
 	job.Create(t)
 	job.Produce(t, 1e5)
 	current, worker := harness.Binary(t), "worker --korvet.http.host=127.0.0.1 --korvet.http.port=0"
-	expect(current, "upgrade", b.Addr+" does not support storage format 8", true)
+	expect(current, "upgrade", b.Addr+" does not support storage format 9", true)
 	redistest.Eventually(t, "the old worker is named", func() bool {
 		out, _ := run(t, current, append(args, "upgrade")...)
 		return strings.Contains(out, "its lease ends in")
@@ -54,12 +54,12 @@ func TestUpgradeWaitsForOldProcesses(t *testing.T) {
 	if err := setLayout(t, b.Addr, "orders", "batch"); !errors.Is(err, kerr.InvalidConfig) || !strings.Contains(err.Error(), "korvet upgrade") {
 		t.Fatalf("batch layout before the upgrade: %v", err)
 	}
-	expect(current, "upgrade", "from 1 to 8", false)
+	expect(current, "upgrade", "from 1 to 9", false)
 	if err := setLayout(t, b.Addr, "orders", "batch"); err != nil {
 		t.Fatal(err)
 	}
 	expect(current, "upgrade", "already 8", false) // in both servers
-	expect(old, worker, "format 8 is newer than 1", true)
+	expect(old, worker, "format 9 is newer than 1", true)
 	job.Produce(t, 1e5)
 	b.Restart()
 	job.Verify(t)

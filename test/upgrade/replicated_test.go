@@ -16,12 +16,12 @@ func TestFormat4MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 
 	upgradeMembers(t, cluster, l, func() {
 		out, err := run(t, harness.Binary(t), upgrade...)
-		if err == nil || !strings.Contains(out, "does not support storage format 8") {
+		if err == nil || !strings.Contains(out, "does not support storage format 9") {
 			t.Fatalf("korvet upgrade with old members: error %v, output %s", err, out)
 		}
 	})
 
-	if out := harness.Command(t, upgrade...); !strings.Contains(out, "from 4 to 8") {
+	if out := harness.Command(t, upgrade...); !strings.Contains(out, "from 4 to 9") {
 		t.Errorf("korvet upgrade: %s", out)
 	}
 	l.addFormat5Topic(t, cluster.Seeds())

@@ -9,7 +9,7 @@ import (
 )
 
 // Release is the version of the next or this release.
-const Release = "0.8.0"
+const Release = "0.9.0"
 
 // Line is the output of korvet version.
 func Line() string {

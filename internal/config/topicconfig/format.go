@@ -34,6 +34,10 @@ var (
 
 	AutoTables      = Feature{"auto tables", 8}
 	LocalTimestamps = Feature{"columns declared as " + localTimestamp, 8}
+
+	// MisfitsColumn lets a typed table have the column _kafka_misfits, which keeps, by path and as JSON, the values that
+	// got no column.
+	MisfitsColumn = Feature{"tables with the column _kafka_misfits", 9}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

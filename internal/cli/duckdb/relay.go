@@ -6,10 +6,10 @@ import (
 	"log"
 	"net/http"
 	"net/http/httputil"
-	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/catalogrelay"
@@ -20,14 +20,16 @@ import (
 // docs/adr/sql-command.md.
 type relay struct {
 	*catalogrelay.Port
-	warn    func(string)
-	explain func(table string) string
-	tables  *hints.Tables
-	used    atomic.Bool // DuckDB has sent a request to the catalog
+	warn      func(string)
+	explain   func(table string) string
+	tables    *hints.Tables
+	backfills *backfills
+	used      atomic.Bool // DuckDB has sent a request to the catalog
 
 	mu        sync.Mutex      // serializes the calls of warn
 	warned    string          // the cause in the last response, if it had one
 	explained map[string]bool // the missing tables that explain was called for
+	shown     map[string]bool // the warnings of reportOnce
 }
 
 // startRelay calls warn with the cause of each response that DuckDB reports only by its status, and with what
@@ -39,21 +41,36 @@ func startRelay(
 	if err != nil {
 		return nil, err
 	}
-	r := &relay{Port: port, warn: warn, explain: explain, tables: tables, explained: map[string]bool{}}
+	r := &relay{Port: port, warn: warn, explain: explain, tables: tables, explained: map[string]bool{}, shown: map[string]bool{}}
+
+	hasKeys := func() bool { return keys.session.usesBucketItself(keys.sent) }
+	r.backfills = &backfills{
+		session: keys.session, sent: keys.sent, loaded: r.reportLoadedTable, warn: r.reportOnce,
+		deadlines: map[string]time.Time{},
+		next:      &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose},
+	}
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
 	mux := http.NewServeMux()
-	mux.Handle("/", r.requireToken(r.refuseMisleading(r.catalogProxy(c, keys, quiet))))
+	mux.Handle("/", r.requireToken(r.refuseMisleading(r.serveViews(r.catalogProxy(c, quiet)))))
 	mux.Handle(endpoint.Files, requireSignature(r.fileProxy(c, quiet)))
 
 	port.Serve(&http.Server{Handler: mux, ErrorLog: quiet})
 	return r, nil
 }
 
-func (r *relay) catalogProxy(c *Catalog, keys *writeKeys, errorLog *log.Logger) http.Handler {
-	hasKeys := func() bool { return keys.session.usesBucketItself(keys.sent) }
+// serveViews answers the requests for the tables that views read.
+func (r *relay) serveViews(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if !r.backfills.views.ServeSource(w, request) {
+			next.ServeHTTP(w, request)
+		}
+	})
+}
+
+func (r *relay) catalogProxy(c *Catalog, errorLog *log.Logger) http.Handler {
 	return &httputil.ReverseProxy{
-		Transport: &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose},
+		Transport: r.backfills,
 		ErrorLog:  errorLog,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			r.used.Store(true)
@@ -63,9 +80,6 @@ func (r *relay) catalogProxy(c *Catalog, keys *writeKeys, errorLog *log.Logger) 
 			p.Out.Header.Set(endpoint.RelayHeader, p.In.Host)
 		},
 		ModifyResponse: func(response *http.Response) error {
-			if err := r.reportLoadedTable(response); err != nil {
-				return err
-			}
 			r.reportMissingTable(response)
 			return r.reportCause(response)
 		},
@@ -99,21 +113,13 @@ func (r *relay) fileProxy(c *Catalog, errorLog *log.Logger) http.Handler {
 	}
 }
 
-func (r *relay) reportLoadedTable(response *http.Response) error {
-	if !hasTable(response.Request, response) {
-		return nil
-	}
-	body, err := peekBody(response)
-	if err != nil {
-		return err
-	}
-
+// reportLoadedTable takes the catalog's response to the loading of a table.
+func (r *relay) reportLoadedTable(name string, response []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, warning := range r.tables.Warnings(path.Base(response.Request.URL.Path), body) {
+	for _, warning := range r.tables.Warnings(name, response) {
 		r.warn(warning)
 	}
-	return nil
 }
 
 // reportMissingTable explains each missing table once.
@@ -161,6 +167,16 @@ func (r *relay) report(cause string) {
 		r.warn(cause)
 	}
 	r.warned = cause
+}
+
+// reportOnce shows a warning unless it has been shown before.
+func (r *relay) reportOnce(warning string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.shown[warning] {
+		r.shown[warning] = true
+		r.warn(warning)
+	}
 }
 
 // requireSignature keeps other users of this machine from sending anything but S3 requests with the user's client

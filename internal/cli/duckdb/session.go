@@ -3,6 +3,7 @@ package duckdb
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/query/hints"
 	"github.com/korvet-io/korvet/internal/query/install"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // Format is DuckDB's option for a format of results. The zero value leaves the choice to DuckDB.
@@ -66,18 +68,31 @@ func (s *Session) Run() (status int, _ error) {
 	}
 	defer relay.Close()
 
+	for {
+		ctx := relay.backfills.beginRun()
+		status, err := s.runOnce(ctx, relay, sent, keys)
+		if !errors.Is(context.Cause(ctx), errNewView) {
+			return status, err
+		}
+	}
+}
+
+// runOnce starts DuckDB, and kills it when ctx ends.
+func (s *Session) runOnce(ctx context.Context, relay *relay, sent *transcript, keys *writeKeys) (status int, _ error) {
 	proxyVars, proxyLogin := s.proxySettings()
 	setup, err := s.setup(relay.URL())
 	if err != nil {
 		return 0, err
 	}
 
+	setup += relay.backfills.views.Statements(sqltext.CatalogAlias(s.copiedNamespace()), s.Namespace)
+
 	initFile, err := s.quietInitFile()
 	if err != nil {
 		return 0, err
 	}
 
-	cmd := exec.Command(s.Program)
+	cmd := exec.CommandContext(ctx, s.Program)
 	if initFile != nil {
 		defer initFile.Close()
 		cmd.ExtraFiles = append(cmd.ExtraFiles, initFile)

@@ -61,7 +61,8 @@ func TestNamespaceIsTheLiveOne(t *testing.T) {
 func TestRelayLogsInOnlyForItsToken(t *testing.T) {
 	t.Parallel()
 	catalog := newCatalog(t, "the list")
-	r, err := startRelay(catalog, func(cause string) { t.Errorf("warned of %q", cause) }, nil, &hints.Tables{}, nil)
+	keys := &writeKeys{session: &Session{}, sent: &transcript{}}
+	r, err := startRelay(catalog, func(cause string) { t.Errorf("warned of %q", cause) }, nil, &hints.Tables{}, keys)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,6 +38,7 @@ type ColumnFormat struct {
 	Flattened   bool // values are the rows of change events in any encoding, and add columns
 	Paths       bool // a declared name with dots is also a path into nested objects
 	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
+	Leftovers   bool // an auto table may get the column _kafka_misfits
 }
 
 // ColumnFormat returns what the topic's settings and the storage format allow now.
@@ -50,6 +51,7 @@ func (e *Effective) ColumnFormat() ColumnFormat {
 		return ColumnFormat{RawValues: f.RawValues || f.ValueSchema || f.Debezium}
 	}
 	f.Paths = true
+	f.Leftovers = e.Allows(MisfitsColumn)
 	return f
 }
 

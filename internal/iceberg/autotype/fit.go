@@ -18,7 +18,10 @@ const (
 
 // Rules chooses and adapts the types of a table's columns. The fields that it adds have no ids.
 type Rules struct {
-	Leaves    int // how many primitive fields may still be added; each change lowers it
+	// Leaves is how many primitive fields may still be added, and each change lowers it. Below zero, a new field keeps
+	// only its outermost level. Structs gain such fields until it has fallen by Spare more.
+	Leaves    int
+	Spare     int
 	NameBytes int // a member with a longer name gets no field
 	// Name returns the name for a new field of a struct.
 	Name func(siblings []datafile.Column, member string) string
@@ -39,17 +42,9 @@ func (s *Shape) Family() Family {
 	return most
 }
 
-// Create returns a column for some values, or false if the table has no room for one.
-func (r *Rules) Create(name string, s *Shape) (datafile.Column, bool) {
-	if r.Leaves <= 0 {
-		return datafile.Column{}, false
-	}
-	return r.createWithin(name, s), true
-}
-
-// createWithin returns a column for some values, and charges its primitive fields. If the table has no room for them
+// Create returns a column for some values, and charges its primitive fields. If the table has no room for them
 // all, the column keeps its outermost level and has JSON text in it.
-func (r *Rules) createWithin(name string, s *Shape) datafile.Column {
+func (r *Rules) Create(name string, s *Shape) datafile.Column {
 	c := r.typeOf(name, s)
 	if c.Leaves() > max(r.Leaves, 2) {
 		if c.Kind == datafile.List {
@@ -120,7 +115,7 @@ func (r *Rules) fit(c datafile.Column, s *Shape) datafile.Column {
 // decide gives an undecided field, or an object that has had no values, the type of its first real values.
 func (r *Rules) decide(c datafile.Column, s *Shape) datafile.Column {
 	r.Leaves += c.Leaves()
-	decided := r.createWithin(c.Name, s)
+	decided := r.Create(c.Name, s)
 	if decided.Kind != datafile.String {
 		return r.replace(c, decided)
 	}

@@ -171,11 +171,10 @@ func (r *Rules) fitStruct(c datafile.Column, s *Shape) datafile.Column {
 
 	var fields []datafile.Column
 	for _, g := range added {
-		field, ok := r.Create(g.Name, g.Shape)
-		if !ok {
+		if r.Leaves+r.Spare <= 0 {
 			break
 		}
-		fields = append(fields, field)
+		fields = append(fields, r.Create(g.Name, g.Shape))
 		r.note(InPlace)
 		if g.Splits >= 0 {
 			r.note(Replaced)

@@ -29,6 +29,7 @@ type Remark struct {
 	Number  NumberKind // likewise
 	Field   int        // the id of the column or the nested field
 	JSON    []byte
+	Path    Path // from the column to a value that has Outgrown it
 }
 
 // Plan is a column's type, prepared for reading. It is never modified.
@@ -193,6 +194,16 @@ func (r *Reader) lose(problem Problem, p *Plan, raw []byte, cell *datafile.Cell)
 	r.remark(problem, p, raw)
 }
 
+// readNested is read for a member or an element.
+func (r *Reader) readNested(p *Plan, step Step, at int, cell *datafile.Cell) (end int) {
+	earlier := len(r.Remarks)
+	end = r.read(p, at, cell)
+	if r.outgrown {
+		Enclose(r.Remarks[earlier:], step)
+	}
+	return end
+}
+
 // read fills a cell from the value that begins at a position, and returns the position after it. Null leaves the cell
 // as it is.
 func (r *Reader) read(p *Plan, at int, cell *datafile.Cell) (end int) {
@@ -339,7 +350,7 @@ func (r *Reader) readStruct(p *Plan, at int, cell *datafile.Cell) (end int) {
 		field, item := &p.fields[next], &items[next]
 		next++
 		r.mayRepeat = r.mayRepeat || item.Valid || item.Lost
-		return r.read(field, at, item)
+		return r.readNested(field, Step{Name: name}, at, item)
 	})
 
 	for i := outer; i < len(r.respelled); i++ {
@@ -366,9 +377,9 @@ func (r *Reader) putRespelled(p *Plan, m member, items []datafile.Cell) {
 	case m.name == nil:
 		r.remark(Invalid, p, raw)
 	case !known || items[i].Valid || items[i].Lost:
-		r.remark(Outgrown, p, raw)
+		r.add(Remark{Problem: Outgrown, Field: p.column.ID, JSON: raw, Path: Path{{Name: m.name}}})
 	default:
-		r.read(&p.fields[i], m.at, &items[i])
+		r.readNested(&p.fields[i], Step{Name: m.name}, m.at, &items[i])
 	}
 }
 
@@ -379,7 +390,7 @@ func (r *Reader) readList(p *Plan, at int, cell *datafile.Cell) (end int) {
 		if !ok {
 			return r.skip(at)
 		}
-		end := r.read(&p.fields[0], at, &entry[0])
+		end := r.readNested(&p.fields[0], Step{InArray: true, Index: len(cell.Items) - 1}, at, &entry[0])
 		r.chargeEmpty(&p.fields[0], &entry[0])
 		return end
 	})
@@ -398,10 +409,10 @@ func (r *Reader) readMap(p *Plan, at int, cell *datafile.Cell) (end int) {
 			return r.skip(at)
 		}
 		entry[0] = datafile.Cell{Valid: true, Bytes: name}
-		end := r.read(&p.fields[1], at, &entry[1])
+		end := r.readNested(&p.fields[1], Step{Name: name}, at, &entry[1])
 		r.chargeEmpty(&p.fields[1], &entry[1])
 		if p.fields[1].column.Undecided && entry[1].Valid { // Even blank text tells a struct from a map.
-			r.remark(Outgrown, p, r.json[at:end])
+			r.add(Remark{Problem: Outgrown, Field: p.column.ID, JSON: r.json[at:end], Path: Path{{Name: name}}})
 		}
 		return end
 	})

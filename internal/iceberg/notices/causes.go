@@ -30,8 +30,8 @@ var causes = [typedcolumns.Causes]struct {
 		reason: "no_column", ofRecord: "the field is beyond the table's limits, so it has no column", warns: true,
 		message: "some fields have no column, because there are too many, their names are empty or too long, or a " +
 			"value has too many parts",
-		fix: "read them from the raw value, or raise korvet.storage.remote.iceberg.json.max-columns or max-name-bytes " +
-			"for later records",
+		fix: "read them from the column " + typedcolumns.MisfitsColumn + " of an auto table or from the raw value, or raise " +
+			"korvet.storage.remote.iceberg.json.max-columns or max-name-bytes",
 	},
 	typedcolumns.LostNumber: {
 		reason: "lost_number", ofRecord: "its column's type cannot hold the number, so it is null", warns: true,

@@ -1,6 +1,12 @@
 package notices
 
-import "github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+)
 
 // The reasons of warnings that apply only to some uses of their column.
 const (
@@ -13,8 +19,15 @@ const (
 	MissingDefault = "missing_default"
 )
 
-// IncompleteSuffix follows the name of a live table's column while that lacks values.
-const IncompleteSuffix = "_incomplete"
+// BackfillProperty is in the metadata that the catalog serves while a backfill keeps queries from reading the table's
+// columns as they are. It lists, as a JSON array, the ids of the columns that lack values which no pending column has.
+const BackfillProperty = "korvet.backfill"
+
+// SetBackfill sets BackfillProperty.
+func SetBackfill(properties map[string]string, incomplete map[int]bool) {
+	text, _ := json.Marshal(slices.Sorted(maps.Keys(incomplete))) // This type always encodes.
+	properties[BackfillProperty] = string(text)
+}
 
 // Declarable reports whether DeclareCommand can name a column's field.
 func Declarable(c typedcolumns.Column) bool {

@@ -31,13 +31,14 @@ func (s *State) UntypedUntil() manifest.Untyped {
 func LacksValues(files *manifest.Files, s *State, format typedcolumns.Format) (lacks bool, incomplete map[int]bool) {
 	columns := s.SettledColumns()
 	untyped := s.UntypedUntil()
+	replacements := s.Columns(typedcolumns.Limits{}).Replacements()
 	incomplete = map[int]bool{}
 	for file := range files.All() {
 		missedFields := file.NeedsBackfill(columns, untyped) || file.MissedFields(format)
 		lacks = lacks || missedFields
 
-		missedChanges := file.MissedChanges(columns)
-		for _, id := range missedChanges {
+		missed := slices.Concat(file.MissedChanges(columns), file.MissedLeftovers(columns), file.MissedWaiting(replacements))
+		for _, id := range missed {
 			incomplete[id] = true
 		}
 		for i := 0; missedFields && i < len(columns); i++ {

@@ -104,6 +104,9 @@ func (s *State) WithSchema(schema *iceberg.Schema, more ...table.Update) (table.
 	if becomesAuto {
 		properties[autoMark] = "korvet 0.7.0 and earlier cannot fill this table's columns"
 	}
+	if slices.ContainsFunc(columns, typedcolumns.Column.HoldsLeftovers) {
+		properties[leftoversMark] = "korvet 0.8.0 and earlier cannot fill this table's columns"
+	}
 	if len(properties) > 0 {
 		updates = append(updates, table.NewSetPropertiesUpdate(properties))
 	}

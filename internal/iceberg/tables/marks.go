@@ -9,6 +9,9 @@ const columnsMark = EpochsProperty + "needs-format-3"
 // autoMark marks the auto tables, whose columns earlier versions would fill by other rules.
 const autoMark = EpochsProperty + "needs-format-8-auto"
 
+// leftoversMark marks the tables with a column for the values that have no other, which earlier versions would not fill.
+const leftoversMark = EpochsProperty + "needs-format-9-misfits"
+
 // A table's history is its rows below the log start. Queries see them, and consumers do not. See
 // docs/adr/deleted-records.md.
 

@@ -92,12 +92,20 @@ func withOptionalHeaderKey(table *iceberg.Schema) *iceberg.Schema {
 	return iceberg.NewSchemaWithIdentifiers(table.ID, table.IdentifierFieldIDs, fields...)
 }
 
-// withFields returns a table's schema with other fields. In an auto table, it moves the fixed columns to the end.
+// withFields returns a table's schema with other fields. In an auto table, the records' fields come first, then the
+// fixed columns, and last the leftovers.
 func withFields(table *iceberg.Schema, fields []iceberg.NestedField) *iceberg.Schema {
 	if IsAuto(table) {
-		isFixed := func(f iceberg.NestedField) bool { return f.ID <= datafile.HeadersID }
-		fixed := slices.DeleteFunc(slices.Clone(fields), func(f iceberg.NestedField) bool { return !isFixed(f) })
-		fields = append(slices.DeleteFunc(fields, isFixed), fixed...)
+		place := func(f iceberg.NestedField) int {
+			switch {
+			case f.Doc == sourceComments[Leftovers]:
+				return 2
+			case f.ID <= datafile.HeadersID:
+				return 1
+			}
+			return 0
+		}
+		slices.SortStableFunc(fields, func(a, b iceberg.NestedField) int { return place(a) - place(b) })
 	}
 	return iceberg.NewSchemaWithIdentifiers(table.ID, table.IdentifierFieldIDs, fields...)
 }

@@ -268,8 +268,9 @@ func TestFieldsBeyondTheLimitsAreTextOrCounted(t *testing.T) {
 	full.limits.Columns = 2 // eight primitive fields
 	full.add(`{"a":{"b":1,"c":1,"d":1,"e":1,"f":1,"g":1}}`)
 	full.add(`{"z":{"b":{"c":1,"d":1,"e":1}}}`)
-	full.add(`{"a":{"h":1}}`)
-	full.expect("a struct<b: long, c: long, d: long, e: long, f: long, g: long>, z map<string, string>")
+	full.add(`{"a":{"h":{"i":1,"j":1,"k":1}}}`)
+	full.expect("a struct<b: long, c: long, d: long, e: long, f: long, g: long, h: map<string, string>>, z map<string, string>")
+	full.add(`{"a":` + object(7, `"spare%d":1`) + "}")
 	if n := full.count(NoColumn); n != 1 {
 		t.Errorf("%d values have no column, want 1", n)
 	}
@@ -281,7 +282,7 @@ func TestAValueOfTooManyCellsCostsOnlyItsOwnColumn(t *testing.T) {
 	m.add(`{"a":[`+elements(6000)+`],"id":1,"b":[1]}`, `{"a":[`+elements(4000)+`]}`)
 	m.add(`{"a":[{` + strings.Join(numbered(100, `"x%d":1`), ",") + `}]}`)
 
-	rows := m.split(m.set(), m.records, &m.tally)
+	rows := m.rows
 	if got := slices.Sorted(maps.Values(rows[0])); !slices.Equal(got, []string{"1", "[1]"}) || len(rows[1]) != 1 {
 		t.Errorf("the first row has %.80s, and the second %d cells", got, len(rows[1]))
 	}

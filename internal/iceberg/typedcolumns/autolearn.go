@@ -81,7 +81,7 @@ func (s *Set) adaptations(source Source, sample *autotype.Sample) (list []adapta
 	}
 
 	rules := s.rules()
-	room := s.limits.Columns - len(s.fields)
+	room := s.freeColumns()
 	roomForEmpty := room - s.empties()
 	adds, _ := s.format.adds(source)
 	for _, g := range autotype.GroupMembers(names, sample.Members()) {
@@ -104,7 +104,7 @@ func (s *Set) adaptations(source Source, sample *autotype.Sample) (list []adapta
 				roomForEmpty--
 			}
 		default:
-			a.column, needed = rules.Create("", g.Shape)
+			a.column, needed = rules.Create("", g.Shape), true
 			room--
 			if g.Splits >= 0 {
 				a.splits = new(targets[g.Splits].key())
@@ -134,7 +134,7 @@ func (s *Set) objectTargets(source Source, wanted func(name string) bool) (targe
 
 func (s *Set) rules() *autotype.Rules {
 	name := func(siblings []datafile.Column, member string) string { return fieldName(siblings, ownName(member)) }
-	return &autotype.Rules{Leaves: s.freeLeaves(), NameBytes: s.limits.NameBytes, Name: name}
+	return &autotype.Rules{Leaves: s.freeLeaves(), Spare: s.maxLeaves(), NameBytes: s.limits.NameBytes, Name: name}
 }
 
 // adapt carries out an adaptation. The caller holds s.mu.
@@ -151,9 +151,9 @@ func (s *Set) adapt(a adaptation) {
 	c.setType(a.column)
 
 	switch {
-	case a.change == autotype.InPlace:
+	case a.change == autotype.InPlace && !addsToEntries(&c.Column):
 		s.changeInPlace(target, c)
-	case a.change == autotype.Replaced:
+	case a.change != autotype.Unchanged:
 		c.origin = max(c.origin, widened)
 		s.replace(c)
 	case a.splits != nil: // Earlier rows have this field's values in the other column.

@@ -2,7 +2,6 @@ package typedcolumns
 
 import (
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
-	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
 )
 
@@ -12,7 +11,6 @@ type autoShredder struct {
 	isFull  bool             // the set adds no more columns
 	hasRoom bool             // the set would add an Empty column
 	plans   []*autotype.Plan // by column; nil unless it is Auto
-	lastID  int              // the highest id in those columns
 	reader  autotype.Reader
 
 	// folded has the columns that a member fills if none has its exact name, by that name in lower case. The entry is nil
@@ -33,7 +31,6 @@ func (s *Shredder) indexAuto(all []Column) {
 	for i := range s.columns {
 		if c := &s.columns[i]; c.Auto() {
 			a.plans[i] = autotype.NewPlan(&c.Column)
-			c.Visit(func(f *datafile.Column, _ string) { a.lastID = max(a.lastID, f.ID) })
 		}
 	}
 
@@ -75,7 +72,7 @@ func (s *Shredder) putDeferred(source Source, adds bool) (unfit int, fits bool) 
 		if f != nil && (s.cells[f.target].Valid || s.cells[f.target].Lost) {
 			f = nil
 		}
-		if held, fixed := s.putMember(f, m.raw, adds); !held {
+		if held, fixed := s.putMember(f, m.name, m.raw, adds); !held {
 			getsNoColumn := f == nil && (!adds || s.auto.isFull)
 			fits = fits && (fixed || getsNoColumn)
 			unfit++
@@ -91,11 +88,8 @@ func (s *Shredder) putAuto(position int, raw []byte) {
 }
 
 var (
-	problemCauses = [...]Cause{
-		autotype.Outgrown: NoColumn, autotype.Odd: Odd, autotype.Blank: Missing, autotype.Invalid: Unconverted,
-		autotype.TooLarge: NoColumn,
-	}
-	textCauses = [autotype.Families]Cause{
+	problemCauses = [...]Cause{autotype.Odd: Odd, autotype.Blank: Missing, autotype.Invalid: Unconverted}
+	textCauses    = [autotype.Families]Cause{
 		autotype.Booleans: BooleanAsText, autotype.Numbers: NumberAsText, autotype.LocalTimes: LocalTimeAsText,
 		autotype.ZonedTimes: ZonedTimeAsText, autotype.Objects: ObjectAsText, autotype.Arrays: ArrayAsText,
 	}
@@ -103,7 +97,7 @@ var (
 )
 
 // noteRemarks notes the misfits of a value that an Auto column has read. The results are those of putMember.
-func (s *Shredder) noteRemarks(remarks []autotype.Remark) (held, fixed bool) {
+func (s *Shredder) noteRemarks(position int, raw []byte, remarks []autotype.Remark) (held, fixed bool) {
 	held, fixed = true, true
 	for _, r := range remarks {
 		switch {
@@ -111,18 +105,25 @@ func (s *Shredder) noteRemarks(remarks []autotype.Remark) (held, fixed bool) {
 			s.note(numberCauses[r.Number], r.Field, r.JSON)
 		case r.Problem == autotype.AsText:
 			s.note(textCauses[r.Family], r.Field, r.JSON)
+		case r.Problem == autotype.Outgrown:
+			held, fixed = false, false
+		case r.Problem == autotype.TooLarge:
+			held = false
 		default:
 			s.note(problemCauses[r.Problem], r.Field, r.JSON)
 			held = false
-			fixed = fixed && r.Problem != autotype.Outgrown
 		}
+	}
+
+	if !held {
+		s.noteNested(&s.columns[position], remarks, func() []byte { return raw })
 	}
 	return held, fixed
 }
 
 // countHeld adds the last record's cells to the counts of an auto table's file.
 func (s *Shredder) countHeld(m *Misfits) {
-	m.CountHeld(s.auto.lastID, 0)
+	m.CountHeld(s.lastID, 0)
 	for i, plan := range s.auto.plans {
 		if plan != nil && s.cells[i].Valid {
 			plan.Count(&s.cells[i], m.Held)

@@ -33,6 +33,7 @@ type binding struct {
 	// (byBranch), or for the refined form (refined).
 	parts    []binding
 	unheld   []slot       // the slots that have no column, whose values are counted as lost
+	id       int          // of the column
 	leaves   int          // how many primitive fields the column has
 	json     *decode.Type // for viaJSON: the type that reads JSON into the column's cells
 	widestID int          // for viaJSON: the column's id if it is a decimal of 38 digits; see Set.overflow
@@ -41,7 +42,7 @@ type binding struct {
 // bind chooses the conversion from a writer's type to a column, and likewise for everything nested in them. writer
 // selects the entries that say which slot fills which field of a struct. It is empty if fields match by name alone.
 func bind(from *decode.Type, to *datafile.Column, writer string) binding {
-	b := binding{from: from, leaves: to.Leaves()}
+	b := binding{from: from, id: to.ID, leaves: to.Leaves()}
 	fillsStruct := to.Kind == datafile.Struct && (from.IsRecord() || inStruct.branches(from) != nil)
 	switch {
 	case fillsStruct:

@@ -43,12 +43,13 @@ const (
 	Row              // the row after a change, in a value that is one of Debezium's events
 	Operation        // of such an event
 	Key
+	Leftovers // the values of the others that have no column
 	sources
 )
 
 // String is the source as users see it.
 func (s Source) String() string {
-	return [...]string{Value: "value", Row: "row", Operation: "operation", Key: "key"}[s]
+	return [...]string{Value: "value", Row: "row", Operation: "operation", Key: "key", Leftovers: "misfits"}[s]
 }
 
 // field identifies the field of the records that a column holds. name is Column.Field, which stays the same when a

@@ -33,6 +33,7 @@ var (
 	originComments = []string{widened: "widened: ", declared: "declared: "}
 	sourceComments = []string{
 		Value: "of the value", Row: "of the changed row", Operation: "of the change's operation", Key: "of the key",
+		Leftovers: "the values that have no column, as JSON by path",
 	}
 	inputNotes = []string{schemaOrJSON: ", from JSON or a schema", schemaOnly: ", from a schema"}
 )
@@ -117,7 +118,7 @@ func (c *Column) parseSource(text string) bool {
 	if list, ok := strings.CutPrefix(rest, aliasesNote); ok {
 		return json.Unmarshal([]byte(list), &c.Aliases) == nil && len(c.Aliases) > 0
 	}
-	return rest == "" && (c.Field != "" || c.input != plainJSON)
+	return rest == "" && (c.Field != "" || c.input != plainJSON || c.HoldsLeftovers())
 }
 
 // cutJSON decodes the JSON value with which a text begins, and returns the rest.

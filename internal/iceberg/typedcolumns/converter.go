@@ -3,6 +3,7 @@ package typedcolumns
 import (
 	"unicode/utf8"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
@@ -16,12 +17,17 @@ type converter struct {
 	bytes int // the total length of the converted cells' Bytes
 	lost  int // how many values the converted cells lack
 
+	// unheldValues of those are in fields that their structs lack. unheld describes up to autotype.MaxRemarks of them.
+	unheldValues int
+	unheld       []autotype.Remark
+
 	overflowed int // the id of a decimal of the highest precision that could not hold a value, or 0
 }
 
 func (v *converter) reset(size int) {
 	v.arena.Reset(size)
 	v.text, v.bytes = v.text[:0], 0
+	v.unheld = v.unheld[:0]
 	if cap(v.text) > 1<<20 {
 		v.text = nil
 	}
@@ -102,19 +108,46 @@ func (v *converter) convertStruct(b *binding, from, to *datafile.Cell) {
 	}
 
 	for i := range b.parts {
-		if f := &b.parts[i]; f.conversion != absent {
-			v.convert(f, f.source.in(from), &to.Items[i])
+		f := &b.parts[i]
+		if f.conversion == absent {
+			continue
+		}
+
+		earlier := len(v.unheld)
+		v.convert(f, f.source.in(from), &to.Items[i])
+		if len(v.unheld) > earlier {
+			autotype.Enclose(v.unheld[earlier:], autotype.Step{Name: []byte(f.source.name)})
 		}
 	}
-	v.countUnheld(b.unheld, from)
+	v.noteUnheld(b, from)
 }
 
-func (v *converter) countUnheld(unheld []slot, value *datafile.Cell) {
-	for i := range unheld {
-		if c := unheld[i].in(value); c.Valid || c.Lost {
-			v.lost++
+// noteUnheld notes the values of a record that its struct has no fields for.
+func (v *converter) noteUnheld(b *binding, value *datafile.Cell) {
+	for i := range b.unheld {
+		place := &b.unheld[i]
+		cell := place.in(value)
+		if !cell.Valid && !cell.Lost {
+			continue
+		}
+
+		v.lost++
+		v.unheldValues++
+		if len(v.unheld) < autotype.MaxRemarks {
+			v.unheld = append(v.unheld, autotype.Remark{
+				Problem: autotype.Outgrown, Field: b.id, JSON: v.json(place.typ, cell), Path: autotype.Path{{Name: []byte(place.name)}},
+			})
 		}
 	}
+}
+
+// stepTo returns the step to the entry of a list or a map that begins with an item.
+func stepTo(b *binding, entries *datafile.Cell, item int) autotype.Step {
+	if len(b.parts) == 1 {
+		return autotype.Step{InArray: true, Index: item}
+	}
+	key, _ := decode.Value{Type: b.parts[0].from, Cell: &entries.Items[item]}.Text(nil)
+	return autotype.Step{Name: key.Bytes}
 }
 
 // convertEntries converts a list or a map. In a data file, a null element takes up a value in each primitive field of
@@ -126,9 +159,14 @@ func (v *converter) convertEntries(b *binding, from, to *datafile.Cell) {
 	kept := 0
 
 	for i := 0; ok && i < len(items); i += width {
+		earlier := len(v.unheld)
 		for j := range b.parts {
 			v.convert(&b.parts[j], &from.Items[i+j], &items[kept+j])
 		}
+		if len(v.unheld) > earlier {
+			autotype.Enclose(v.unheld[earlier:], stepTo(b, from, i))
+		}
+
 		if last := width - 1; !items[kept+last].Valid {
 			ok = v.arena.Spend(b.parts[last].leaves - 1)
 		}

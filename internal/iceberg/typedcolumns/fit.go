@@ -1,6 +1,7 @@
 package typedcolumns
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"iter"
@@ -39,6 +40,14 @@ func (s *Shredder) Learn(ctx context.Context, schemas schema.Source, records ite
 		}
 	})
 	return s.set.Version() > before
+}
+
+// LearnFor is Learn for a batch with a record for which MustLearn is true. The batch may ask for less than that record
+// does, for example if it has more new fields than a sample takes. The set then learns from the record alone.
+func (s *Shredder) LearnFor(ctx context.Context, schemas schema.Source, r *record.Record, batch iter.Seq[*record.Record]) {
+	if !s.Learn(ctx, schemas, batch) {
+		s.Learn(ctx, schemas, slices.Values([]*record.Record{r}))
+	}
 }
 
 func (s *Shredder) learnsJSON(source Source, p *part) bool {
@@ -89,12 +98,12 @@ func (s *Set) Fit(ctx context.Context, schemas schema.Source, records iter.Seq2[
 			})
 		}
 
-		outgrown, err := shredder.outgrownBy(ctx, schemas, inTurn)
-		if err != nil || !outgrown {
+		first, err := shredder.firstOutgrowing(ctx, schemas, inTurn)
+		if err != nil || first == nil {
 			return changed, err
 		}
 
-		shredder.Learn(ctx, schemas, inTurn)
+		shredder.LearnFor(ctx, schemas, first, inTurn)
 		if !shredder.Stale() { // Learn has stopped early, because the registry cannot be read.
 			return changed, errUnlearned
 		}
@@ -104,16 +113,20 @@ func (s *Set) Fit(ctx context.Context, schemas schema.Source, records iter.Seq2[
 
 var errUnlearned = errors.New("cannot read the records again to adapt the columns")
 
-// outgrownBy reports whether one of the records needs other columns.
-func (s *Shredder) outgrownBy(ctx context.Context, schemas schema.Source, records iter.Seq[*record.Record]) (bool, error) {
+// firstOutgrowing returns a copy of the first record that needs other columns, or nil.
+func (s *Shredder) firstOutgrowing(
+	ctx context.Context, schemas schema.Source, records iter.Seq[*record.Record],
+) (*record.Record, error) {
 	for r := range records {
 		_, fits, err := s.Split(ctx, schemas, r)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		if s.Stale() || (!fits && s.MustLearn()) {
-			return true, nil
+			return &record.Record{
+				Offset: r.Offset, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Headers: bytes.Clone(r.Headers),
+			}, nil
 		}
 	}
-	return false, nil
+	return nil, nil
 }

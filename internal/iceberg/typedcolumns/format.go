@@ -22,6 +22,7 @@ type Format struct {
 	Flattened   bool // values are the rows of change events in any encoding, and add columns
 	Paths       bool // a declared name with dots is also a path into nested objects
 	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
+	Leftovers   bool // an auto table may get the column MisfitsColumn
 }
 
 // Format returns the format that the set learns by.
@@ -79,7 +80,7 @@ func (f Format) Omits(c Column) bool {
 	plain, decoded := f.adds(c.Source)
 	fromJSON := plain && c.input != schemaOnly
 	fromSchema := decoded && c.input != plainJSON
-	return !fromJSON && !fromSchema
+	return !fromJSON && !fromSchema && !c.HoldsLeftovers()
 }
 
 // part is the data that one record has for one Source, such as its key or the row of its change event. It is a decoded

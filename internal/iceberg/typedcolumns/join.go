@@ -26,6 +26,7 @@ type joiner struct {
 	nameBytes int
 	auto      bool           // the table is an auto table
 	leaves    int            // how many primitive fields may still be added
+	spare     int            // how many more structs may gain after those
 	around    []*decode.Type // the types that enclose the current one, outermost first; it reveals recursion
 	changed   bool           // the column's type or entries have changed
 	replaced  bool           // Iceberg does not allow the change under the same field ids
@@ -51,21 +52,17 @@ func (j *joiner) enter(t *decode.Type) (leave func()) {
 	return func() { j.around = j.around[:len(j.around)-1] }
 }
 
-// create returns a new column for a type, or false if the table has reached its limit of primitive fields. A nested
-// type that would exceed the limit gets a column of JSON text, which counts as one field.
-func (j *joiner) create(name string, t *decode.Type, h history) (datafile.Column, bool) {
-	if j.leaves <= 0 {
-		return datafile.Column{}, false
-	}
-
+// create returns a new column for a type. A nested type that would exceed the table's limit of primitive fields gets a
+// column of JSON text, which counts as one field.
+func (j *joiner) create(name string, t *decode.Type, h history) datafile.Column {
 	before := j.leaves
 	c := j.unroll(name, t, h)
 	j.changed = true
-	if j.leaves < 0 {
+	if c.Kind.Nested() && (before <= 0 || j.leaves < 0) {
 		c = datafile.Column{Name: name, Kind: datafile.String}
 		j.leaves = before - 1
 	}
-	return c, true
+	return c
 }
 
 // unroll builds the column for a type, with all nested fields, and subtracts its primitive fields from j.leaves. Once
@@ -156,9 +153,9 @@ func (j *joiner) restore(c datafile.Column, t *decode.Type, h history) (_ datafi
 	}
 
 	trial := *j
-	own, ok := trial.create(c.Name, t, h)
+	own := trial.create(c.Name, t, h)
 	unchanged := own.Kind == c.Kind && own.Precision == c.Precision && own.Scale == c.Scale
-	if !ok || unchanged {
+	if unchanged {
 		return c, false
 	}
 
@@ -213,8 +210,8 @@ func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Col
 
 // decide gives a schema's type to a field that plain JSON has left undecided.
 func (j *joiner) decide(c datafile.Column, t *decode.Type, h history) datafile.Column {
-	j.leaves = max(j.leaves+c.Leaves(), 1)
-	own, _ := j.create(c.Name, t, h)
+	j.leaves += c.Leaves()
+	own := j.create(c.Name, t, h)
 	own.ID, own.Aliases = c.ID, c.Aliases
 	j.replaced = j.replaced || c.Kind != datafile.String || own.Kind != datafile.String
 	return own
@@ -235,8 +232,8 @@ func (j *joiner) joinFields(columns []datafile.Column, a *assignment) []datafile
 	for field, f := range a.fields {
 		if i := a.matched[field]; i != none {
 			columns[i] = j.join(columns[i], f.Type, a.history(field))
-		} else if j.adds(a, field) && j.leaves > 0 {
-			c, _ := j.create(j.fieldName(columns, a.places[field].name), f.Type, a.history(field))
+		} else if j.adds(a, field) && j.leaves+j.spare > 0 {
+			c := j.create(j.fieldName(columns, a.places[field].name), f.Type, a.history(field))
 			columns = append(columns, c)
 			a.addColumn(field)
 		}

@@ -123,7 +123,12 @@ func (c *Column) staysFor(m *member) bool {
 
 // canAddColumn reports whether the limits allow a column for one more field.
 func (s *Set) canAddColumn(nameBytes int) bool {
-	return nameBytes > 0 && nameBytes <= s.limits.NameBytes && len(s.fields) < s.limits.Columns
+	return nameBytes > 0 && nameBytes <= s.limits.NameBytes && s.freeColumns() > 0
+}
+
+// freeColumns returns how many more fields may get a column.
+func (s *Set) freeColumns() int {
+	return s.limits.Columns - len(s.fields) + len(s.fields[field{source: Leftovers}])
 }
 
 // meet adds or widens a column so that it holds the values of a need. It checks the column again, because another

@@ -83,7 +83,7 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	j := joiner{nameBytes: s.limits.NameBytes, auto: s.auto, leaves: s.freeLeaves()}
+	j := joiner{nameBytes: s.limits.NameBytes, auto: s.auto, leaves: s.freeLeaves(), spare: s.maxLeaves()}
 	targets, names := targetsOf(s.list, source)
 	keys := make([]field, len(targets))
 	for i, position := range targets {
@@ -111,10 +111,8 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 			continue
 		}
 		f.Name = place.name
-		if key, ok := s.addDecoded(&j, source, f, a.history(i)); ok {
-			keys = append(keys, key)
-			a.addColumn(i)
-		}
+		keys = append(keys, s.addDecoded(&j, source, f, a.history(i)))
+		a.addColumn(i)
 	}
 
 	for column, names := range a.entries() {
@@ -124,9 +122,13 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 	}
 }
 
-// freeLeaves returns how many primitive fields the table may still get.
+// maxLeaves returns how many primitive fields the table gets before new fields lose their inner levels. After as many
+// again, its structs gain no more fields.
+func (s *Set) maxLeaves() int { return leavesPerColumn * s.limits.Columns }
+
+// freeLeaves returns how many of maxLeaves the table may still get. It is negative if the table has more.
 func (s *Set) freeLeaves() int {
-	free := leavesPerColumn * s.limits.Columns
+	free := s.maxLeaves()
 	for key := range s.fields {
 		if c := s.target(key); c != nil {
 			free -= c.Leaves()
@@ -154,22 +156,17 @@ func targetsOf(columns []Column, source Source) (positions []int, names []knownA
 	return positions, names
 }
 
-// addDecoded returns the key of a field's new column, or false if the table is full.
-func (s *Set) addDecoded(j *joiner, source Source, f decode.Field, h history) (field, bool) {
-	typ, ok := j.create("", f.Type, h)
-	if !ok {
-		return field{}, false
-	}
-
+// addDecoded returns the key of a field's new column.
+func (s *Set) addDecoded(j *joiner, source Source, f decode.Field, h history) field {
 	c := Column{Field: f.Name, Source: source, input: schemaOnly}
-	c.setType(typ)
+	c.setType(j.create("", f.Type, h))
 	// A renamed field keeps its first name as its key. A new field that reuses the name town gets the key town#2.
 	for n := 2; s.target(c.key()) != nil; n++ {
 		c.Field = f.Name + "#" + strconv.Itoa(n)
 	}
 	c.Name = s.plainName(field{source, f.Name})
 	s.add(c)
-	return c.key(), true
+	return c.key()
 }
 
 // extend changes a field's target so that it also holds a type. The column keeps its ids if Iceberg allows the change
@@ -189,7 +186,7 @@ func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history, at Po
 	}
 
 	switch {
-	case j.replaced:
+	case j.replaced || addsToEntries(&c.Column):
 		s.widenFor(at, c)
 	case j.changed:
 		s.changeInPlace(target, c)
@@ -233,6 +230,6 @@ func HasNewInput(older, columns []Column) bool {
 		}
 	}
 	return slices.ContainsFunc(Written(columns), func(c Column) bool {
-		return slices.ContainsFunc(ways(&c), func(w way) bool { return !known[w] })
+		return !c.HoldsLeftovers() && slices.ContainsFunc(ways(&c), func(w way) bool { return !known[w] })
 	})
 }

@@ -50,6 +50,7 @@ type Misfit struct {
 type MisfitValue struct {
 	Misfit
 	JSON []byte // the value, if it is plain JSON; it aliases the record
+	Path []byte // where the record has a value without a column, as in items[2].price
 }
 
 // Misfits counts what does not fit in some records. The zero value is empty.
@@ -59,6 +60,8 @@ type Misfits struct {
 	KeyForms [2]uint32
 	// Held counts, by id, the values in each column and nested field that is Auto.
 	Held []int64
+	// LastField is the highest id in the columns of the records that have values without a column.
+	LastField int
 }
 
 // Count adds n values of one kind.
@@ -80,6 +83,7 @@ func (m *Misfits) Add(other *Misfits) {
 	for id, n := range other.Held {
 		m.CountHeld(id, n)
 	}
+	m.LastField = max(m.LastField, other.LastField)
 }
 
 // Kinds lists the kinds that were counted, the most serious first.
@@ -123,7 +127,7 @@ const maxMisfits = 4096
 
 func (s *Shredder) note(cause Cause, column int, raw []byte) {
 	if len(s.misfits) < maxMisfits {
-		s.misfits = append(s.misfits, MisfitValue{Misfit{cause, column}, raw})
+		s.misfits = append(s.misfits, MisfitValue{Misfit: Misfit{cause, column}, JSON: raw})
 	}
 }
 
@@ -144,9 +148,13 @@ func (s *Shredder) noteNull(c *Column, raw []byte) {
 	}
 }
 
-// noteLost is noteNull for a value that has a schema.
-func (s *Shredder) noteLost(b *columnBinding, from *datafile.Cell) {
-	switch c := &s.columns[b.position]; {
+// noteLost is noteNull for a value that has a schema. The converter has just lost some of the values in it.
+func (s *Shredder) noteLost(b *columnBinding, from *datafile.Cell, lost int) {
+	c, v := &s.columns[b.position], &s.converter
+	s.noteNested(c, v.unheld, func() []byte { return v.json(b.from, from) })
+
+	switch {
+	case lost == v.unheldValues:
 	case from.Valid && b.from.Kind == datafile.String && !b.from.Numeric && decode.MeansMissing(from.Bytes):
 		s.note(Missing, c.ID, nil)
 	case from.Valid && isNumeric(c.Kind) && isNumeric(b.from.Kind):

@@ -2,6 +2,7 @@ package typedcolumns
 
 import (
 	"context"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -23,6 +24,7 @@ type Shredder struct {
 	objects [sources]map[string]*fieldColumns // by the name of a JSON member; nil if a source takes no plain JSON
 	starts  [sources]fieldColumns             // their next is the member that began the previous object
 	unnamed fieldColumns                      // stands for a member whose name is not UTF-8, which is skipped
+	lastID  int                               // the highest id in the columns
 	types   []*decode.Type                    // by column: the type that reads its JSON; nil if member does
 
 	set     *Set // learns from the records; nil if the columns are fixed
@@ -36,6 +38,7 @@ type Shredder struct {
 	bindings      [sources]map[writerType]*rootBinding
 	converter     converter
 	auto          autoShredder
+	leftovers     leftovers
 	cells         []datafile.Cell
 	carrier       *carrier // nil until a row without a value comes
 
@@ -71,6 +74,7 @@ func newShredder(all []Column, auto bool) *Shredder {
 	}
 
 	for i := range columns {
+		walkFields(&columns[i].Column, func(f *datafile.Column) { s.lastID = max(s.lastID, f.ID) })
 		s.reader.wants(columns[i].Source, columns[i].input != plainJSON)
 		if columns[i].input != schemaOnly || columns[i].Auto() {
 			s.index(i)
@@ -80,6 +84,11 @@ func newShredder(all []Column, auto bool) *Shredder {
 		s.reader.mostlyPlain = true
 		s.indexAuto(all)
 	}
+
+	s.leftovers.position = slices.IndexFunc(columns, Column.HoldsLeftovers)
+	if s.leftovers.position != none { // Even without Expect, the fields that have no column must be noted.
+		s.format = Format{Auto: true, Debezium: s.reader.unwraps, KeySchema: s.reader.decodesKeys}
+	}
 	return s
 }
 
@@ -88,8 +97,8 @@ func (s *Set) Shredder() *Shredder {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	sh := newShredder(s.list, s.auto)
-	sh.auto.isFull = len(s.fields) >= s.limits.Columns
-	sh.auto.hasRoom = len(s.fields)+s.empties() < s.limits.Columns
+	sh.auto.isFull = s.freeColumns() <= 0
+	sh.auto.hasRoom = s.freeColumns() > s.empties()
 	sh.set, sh.version = s, s.version
 	sh.reader.use(s.decoding.orZero())
 	sh.Expect(s.format)
@@ -164,13 +173,16 @@ func (s *Shredder) Split(
 	}
 
 	s.checkEvent(r)
-	return s.cells, fits, nil
+	return s.cells, s.putLeftovers() && fits, nil
 }
 
 // Cells is Split for a value of plain JSON.
 func (s *Shredder) Cells(value []byte) (cells []datafile.Cell, fits bool) {
 	s.begin(len(value))
-	return s.cells, len(value) == 0 || s.putPart(Value, &part{object: payload(value)}, nil)
+	p := &s.reader.parts[Value]
+	*p = part{object: payload(value)}
+	fits = len(value) == 0 || s.putPart(Value, p, nil)
+	return s.cells, s.putLeftovers() && fits
 }
 
 func (s *Shredder) begin(size int) {
@@ -180,6 +192,8 @@ func (s *Shredder) begin(size int) {
 	s.reasons = [sources]Reason{}
 	s.misfits = s.misfits[:0]
 	s.keyForm = 0
+	s.leftovers.found = false
+	s.leftovers.paths = s.leftovers.paths[:0]
 }
 
 // Unfit is how many values of the last record no column holds, not counting nulls. A key or value that cannot be
@@ -247,13 +261,23 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 	}
 
 	v.lost = 0
-	v.countUnheld(r.unheld, value.Cell)
-	if _, adds := s.format.adds(source); adds && v.lost > 0 {
-		s.note(NoColumn, 0, nil)
+	_, adds := s.format.adds(source)
+	for i := range r.unheld {
+		place := &r.unheld[i]
+		cell := place.in(value.Cell)
+		if !cell.Valid && !cell.Lost {
+			continue
+		}
+
+		v.lost++
+		if adds {
+			s.noteWholeField(0, []byte(place.name), v.json(place.typ, cell))
+		}
 	}
 
 	for i := range r.columns {
 		b, before := &r.columns[i], v.lost
+		v.unheld, v.unheldValues = v.unheld[:0], 0
 		if from := b.source.in(value.Cell); b.coerced && from.Valid {
 			s.coerce(b, from)
 		} else {
@@ -266,7 +290,7 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 			v.lost = before
 		}
 		if v.lost > before {
-			s.noteLost(b, b.source.in(value.Cell))
+			s.noteLost(b, b.source.in(value.Cell), v.lost-before)
 		}
 	}
 

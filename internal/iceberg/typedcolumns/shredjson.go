@@ -160,7 +160,7 @@ func (s *Shredder) putMembers(source Source, object []byte, adds bool, skipped m
 			s.auto.deferred = append(s.auto.deferred, rawMember{name, raw})
 			continue
 		}
-		if held, fixed := s.putMember(f, raw, adds); !held {
+		if held, fixed := s.putMember(f, name, raw, adds); !held {
 			getsNoColumn := f == nil && !adds
 			fits = fits && (fixed || getsNoColumn)
 			unfit++
@@ -203,17 +203,17 @@ func (s *Shredder) nextField(
 
 // putMember fills the cells of one JSON member, and reports whether its target holds the value. If not, fixed reports
 // that learning would not help, as with NaN, or with "free" in a declared long. f is nil if the member has no column.
-func (s *Shredder) putMember(f *fieldColumns, raw []byte, adds bool) (held, fixed bool) {
+func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held, fixed bool) {
 	if f != nil && len(f.all) == 1 && s.auto.plans[f.target] != nil { // the usual case in an auto table
 		s.putAuto(f.target, raw)
-		return s.noteRemarks(s.auto.reader.Remarks)
+		return s.noteRemarks(f.target, raw, s.auto.reader.Remarks)
 	}
 
 	var m member
 	m.parse(raw)
 	if f == nil || len(f.all) == 0 {
 		if adds && m.holders != 0 {
-			s.note(NoColumn, 0, raw)
+			s.noteWholeField(0, name, raw)
 		}
 		return m.null(), m.holders == 0
 	}
@@ -231,7 +231,7 @@ func (s *Shredder) putMember(f *fieldColumns, raw []byte, adds bool) (held, fixe
 
 	switch c := &s.columns[f.target]; {
 	case s.auto.plans[f.target] != nil: // It was read last.
-		return s.noteRemarks(s.auto.reader.Remarks)
+		return s.noteRemarks(f.target, raw, s.auto.reader.Remarks)
 	case m.null():
 	case c.Undecided && m.holders != 0 && !m.missing():
 		return false, false

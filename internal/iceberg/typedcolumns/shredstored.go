@@ -32,6 +32,7 @@ func (s *Shredder) SplitRow(
 		s.carrier = newCarrier(s, stored)
 	}
 	s.carrier.fill(row.Cells)
+	s.putLeftovers()
 	return s.cells, nil
 }
 
@@ -104,7 +105,7 @@ func (c *carrier) readAgain(carried *carriedColumn, raw []byte) {
 		return
 	}
 
-	_, fixed := s.noteRemarks(c.reader.Remarks)
+	_, fixed := s.noteRemarks(carried.position, raw, c.reader.Remarks)
 	if !fixed && s.set != nil {
 		object := append(appendName([]byte("{"), []byte(s.columns[carried.position].Field)), raw...)
 		s.set.Learn(slices.Values([][]byte{append(object, '}')}))
@@ -164,7 +165,7 @@ func (c *carrier) putJSON(carried *carriedColumn, raw []byte) {
 	s := c.to
 	column := &s.columns[carried.position]
 	noted := len(s.misfits)
-	held, fixed := s.putMember(&fieldColumns{all: []int{carried.position}, target: carried.position}, raw, false)
+	held, fixed := s.putMember(&fieldColumns{all: []int{carried.position}, target: carried.position}, nil, raw, false)
 	if !carried.target {
 		s.misfits = s.misfits[:noted]
 		return

@@ -29,6 +29,7 @@ type slot struct {
 	branch int    // the index in the union, or none if the value is not a union
 	field  int    // the index in the record, or none for the whole value or branch
 	name   string // the name for a new column, without the branch: issuer for Card/issuer
+	typ    *decode.Type
 
 	isBranch bool // the slot is a whole branch, as Card and /Card are
 }
@@ -113,6 +114,7 @@ func (l level) slots(t *decode.Type) (s slots) {
 }
 
 func (s *slots) add(place slot, f decode.Field) {
+	place.typ = f.Type
 	s.places = append(s.places, place)
 	s.fields = append(s.fields, f)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
@@ -47,8 +48,11 @@ const (
 	AdaptingRevision = 2
 	// MisfitRevision is the first one that counts Misfits. It changed no cells.
 	MisfitRevision = 3
+	// EntriesRevision is the first one whose files have every field below their columns' lists and maps, and that
+	// stores Misfits.LastField. It changed no cells.
+	EntriesRevision = 4
 	// Revision is that of new files.
-	Revision = MisfitRevision
+	Revision = EntriesRevision
 )
 
 // Tally counts what the typed columns of one data file lack.
@@ -111,6 +115,9 @@ func (s *Shredder) Count(t *Tally) {
 	t.Misfits.AddKeyForm(s.keyForm)
 	for _, m := range s.misfits {
 		t.Misfits.Count(m.Misfit, 1)
+		if m.Cause == NoColumn {
+			t.Misfits.LastField = max(s.lastID, datafile.HeaderValueID)
+		}
 	}
 	if s.auto.on {
 		s.countHeld(&t.Misfits)

@@ -157,6 +157,14 @@ func visitFields(c *datafile.Column, path string, visit func(f *datafile.Column,
 	}
 }
 
+// walkFields is visitFields without the paths.
+func walkFields(c *datafile.Column, visit func(f *datafile.Column)) {
+	visit(c)
+	for i := range c.Fields {
+		walkFields(&c.Fields[i], visit)
+	}
+}
+
 // PathTo returns the path of Visit for the field with an id, if the column has or is that field.
 func (c Column) PathTo(id int) (path string, found bool) {
 	c.Visit(func(f *datafile.Column, at string) {

@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -70,6 +71,12 @@ func Attach(url, namespace, schema, options string) string {
 func TableOf(urlPath string) (name string, ok bool) {
 	folder, name := path.Split(urlPath)
 	return name, path.Base(folder) == "tables"
+}
+
+// NamespaceOf returns the namespace of the table that a request's path addresses.
+func NamespaceOf(urlPath string) string {
+	namespace := path.Base(path.Dir(path.Dir(urlPath)))
+	return strings.ReplaceAll(namespace, "\x1f", ".") // DuckDB splits a name with dots into levels.
 }
 
 // ErrorMessage returns the message in an error response of the catalog, or "" if the body has another form, as a

@@ -41,7 +41,7 @@ func TestColumnsHaveWarningsUntilAConversionIsDone(t *testing.T) {
 	config := settings.Effective("t", map[string]string{topicconfig.ValueFormatName: topicconfig.AutoFormat})
 	s, err = evolve.ApplyPrefix(t.Context(), table, s, evolve.TopicSettings{Config: &config})
 	tabletest.RequireOK(t, err)
-	expectWarnings("at backfill", "tags backfill")
+	expectWarnings("at backfill")
 
 	rules := tabletest.MergeRules(1 << 20)
 	rules.Typed, rules.Limits = true, tabletest.Limits

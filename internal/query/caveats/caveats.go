@@ -79,7 +79,7 @@ func (f *Finder) Warnings(
 	}
 
 	shown := newTable(t, s, files, view)
-	list = append(list, shown.backfillNotices(s, view.Columns)...)
+	list = append(list, shown.conversionNotices(s)...)
 	for reason, n := range shown.unfilled {
 		if n > 0 {
 			list = append(list, notices.Unfilled(shown.topic, typedcolumns.Reason(reason)))

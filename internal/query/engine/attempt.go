@@ -10,6 +10,7 @@ import (
 
 // runInGrowingSizes runs a query, and again in the next size while it runs out of memory. Nobody can tell from a
 // query's text how much memory it takes, and most need little. Running one twice is safe, because it only reads.
+// It is also run again while a column that it needs awaits a backfill.
 func (e *Engine) runInGrowingSizes(j *job) error {
 	size := e.sizes.lookUp(j.caller.Principal, j.Text)
 	for {
@@ -18,7 +19,7 @@ func (e *Engine) runInGrowingSizes(j *job) error {
 		}
 
 		err := e.attempt(j, size)
-		if errors.Is(err, errNeedsStream) {
+		if errors.Is(err, errNeedsStream) || (errors.Is(err, errBackfill) && e.awaitBackfill(j)) {
 			continue
 		}
 		if !isKind(err, OutOfMemory) || size == whole {

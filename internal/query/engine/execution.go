@@ -56,10 +56,11 @@ func (x *execution) checkAndRun(ctx context.Context) error {
 		return err
 	}
 
+	x.visit.outline = outline
 	x.visit.ctx, x.unpinned = x.settings.PinLive(ctx, outline.liveTables(x.isCopied))
 	x.session.relay.current.Store(x.visit)
 	defer x.session.relay.current.Store(nil)
-	return x.inTransaction(outline)
+	return x.inTransaction()
 }
 
 // setVariables takes an expression for each variable, by its name. The names must not come from a user.
@@ -93,28 +94,32 @@ func (x *execution) isCopied(schema string) bool {
 	return strings.EqualFold(cmp.Or(x.visit.aliases[name], name), x.settings.Namespace)
 }
 
-func (x *execution) inTransaction(outline *outline) (err error) {
+func (x *execution) inTransaction() error {
 	if err := x.session.attach(x.settings.Namespace, x.job.schema(x.settings.Namespace)); err != nil {
 		return err
 	}
 	defer x.session.detach(x.settings.Namespace)
 
-	switch {
-	case x.job.Translation != nil:
-		err = x.applyTranslation(x.job.Translation)
-	case outline.listsColumns():
-		err = x.loadAllTables()
-	}
-	if err != nil {
-		return err
-	}
-
-	columns, err := x.describe()
+	columns, err := x.bindWithViews()
 	if err != nil {
 		return err
 	}
 	x.isBound = true
 	return x.job.output.fetch(x, columns)
+}
+
+// bindQuery has DuckDB load the query's tables, and returns the columns of the result.
+func (x *execution) bindQuery() (_ []result.Column, err error) {
+	switch {
+	case x.job.Translation != nil:
+		err = x.applyTranslation(x.job.Translation)
+	case x.visit.outline.listsColumns():
+		err = x.loadAllTables()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return x.describe()
 }
 
 func (x *execution) describe() ([]result.Column, error) {
@@ -168,6 +173,10 @@ func (x *execution) wordError(err error) error {
 		return err
 	case thrown.Type == "HTTP", thrown.Type == "IO":
 		return failure(Unavailable, "%v", thrown)
+	}
+
+	if awaiting := x.backfillError(thrown); awaiting != nil {
+		return awaiting
 	}
 
 	quoting := hints.Quotes(x.statement.script, thrown.Error(), x.settings.Namespace)

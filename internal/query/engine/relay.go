@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/query/backfill"
 	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/hints"
 )
@@ -28,6 +29,9 @@ type visit struct {
 	tables hints.Tables
 	// aliases has the catalog's namespace for each other name that the query may use for it.
 	aliases map[string]string
+	outline *outline
+	views   backfill.Views
+	guarded atomic.Pointer[backfill.Table] // a table that the query reads without its view, or nil
 
 	mu       sync.Mutex
 	warnings []string
@@ -63,6 +67,11 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 
+	if v.views.ServeSource(w, request) {
+		return
+	}
+
+	asked := request.URL.Path
 	request.URL = v.withoutAlias(*request.URL)
 	if refusal := v.tables.Refusal(request.URL.Path); refusal != "" {
 		v.noteOutcome(request.URL.Path, Invalid, refusal)
@@ -74,6 +83,11 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	response := &heldResponse{header: w.Header(), status: http.StatusOK}
 	r.catalog.ServeHTTP(response, request)
 	v.noteCatalog(request.URL.Path, response)
+	if err := v.guardBackfill(asked, response); err != nil {
+		v.noteOutcome(request.URL.Path, Failed, err.Error())
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
 
 	w.WriteHeader(response.status)
 	_, _ = response.WriteTo(w) // DuckDB may have been stopped.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/query/backfill"
 	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/query/install"
@@ -153,5 +154,6 @@ func (s *session) attach(namespace, schema string) error {
 
 // detach makes DuckDB forget the tables and their credentials. If that fails, the session ends.
 func (s *session) detach(namespace string) {
-	_ = s.do("detach catalog", `ROLLBACK; USE "no tables".main; DETACH `+sqltext.CatalogAlias(namespace)+";")
+	_ = s.do("detach catalog", `ROLLBACK; USE "no tables".main; DETACH `+sqltext.CatalogAlias(namespace)+"; "+
+		backfill.DropStatement)
 }

@@ -2,20 +2,18 @@ package hints
 
 import (
 	"fmt"
-	"path"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // Refusal returns why a request to the catalog must fail, or "". It refuses a live table to which the statements give an
 // AT clause. That table has one snapshot, so DuckDB would return the present rows or none.
 func (w *Tables) Refusal(urlPath string) string {
-	folder, table := path.Split(urlPath)
-	namespace := path.Base(path.Dir(path.Clean(folder)))
-	namespace = strings.ReplaceAll(namespace, "\x1f", ".") // DuckDB splits a name with dots into levels.
-	isLive := path.Base(folder) == "tables" && strings.EqualFold(namespace, w.Namespace+endpoint.LiveSuffix)
+	table, isTable := catalogrelay.TableOf(urlPath)
+	isLive := isTable && strings.EqualFold(catalogrelay.NamespaceOf(urlPath), w.Namespace+endpoint.LiveSuffix)
 	if !isLive {
 		return ""
 	}

@@ -40,6 +40,11 @@ func (s Script) PrintsOnlyQueries() bool {
 	return true
 }
 
+// IsOneQuery reports whether the script is a single statement that only reads.
+func (s Script) IsOneQuery() bool {
+	return len(s.statements) == 1 && (s.statements[0].isQuery() || s.statements[0][0].is("describe summarize"))
+}
+
 func (s statement) isQuery() bool {
 	depth := 0
 	for i, t := range s {

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
-	"strings"
 
-	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/evolve"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/record"
@@ -181,36 +179,11 @@ func (j *job) replaceBase() {
 	}
 }
 
-// replaces reports whether a column is to take the place of another.
-func replaces(pending, primary typedcolumns.Column) bool {
-	sameField := pending.Source == primary.Source && pending.Field == primary.Field
-	return sameField && pending.IsPending() && primary.Role == typedcolumns.Primary
-}
-
 // awaitsBackfill reports whether a column lacks values that the storage worker may not know of. It does not read the
 // table of an idle topic at every tick.
 func (j *job) awaitsBackfill() bool {
-	return slices.ContainsFunc(j.tail.columns.Columns(), func(c typedcolumns.Column) bool {
+	return j.tail.awaitsBackfill && slices.ContainsFunc(j.tail.columns.Columns(), func(c typedcolumns.Column) bool {
 		lacksValues := c.IsPending() || j.tail.unfilled[c.ID]
 		return lacksValues && j.base.AddedAfterSnapshot(c.ID)
 	})
-}
-
-// shownColumns returns the typed columns of a view. A column that is being widened or filled lacks values, so it gives
-// up its name. Queries that use it then fail instead of giving wrong results.
-func (t *tail) shownColumns() []typedcolumns.Column {
-	columns := t.columns.Columns()
-	for i, c := range columns {
-		widens := slices.ContainsFunc(columns, func(pending typedcolumns.Column) bool { return replaces(pending, c) })
-		if !widens && !t.unfilled[c.ID] {
-			continue
-		}
-
-		name := c.Name + notices.IncompleteSuffix
-		for slices.ContainsFunc(columns, func(o typedcolumns.Column) bool { return strings.EqualFold(o.Name, name) }) {
-			name += "_"
-		}
-		columns[i].Name = name
-	}
-	return columns
 }

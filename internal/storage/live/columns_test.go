@@ -2,12 +2,14 @@ package live
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/schema"
@@ -91,10 +93,25 @@ func (r *rig) pretendLarge(p *workertest.Part) {
 	r.copyAll(p)
 }
 
-func TestAColumnOfALargeTableLosesItsNameWhileItWidens(t *testing.T) {
+// incomplete returns what the live table says about its backfill.
+func (r *rig) incomplete() (columns int, awaits bool) {
+	var view struct{ Properties map[string]string }
+	if err := json.Unmarshal(r.load().Metadata, &view); err != nil {
+		r.T.Fatal(err)
+	}
+
+	var ids []int
+	text, awaits := view.Properties[notices.BackfillProperty]
+	if awaits && json.Unmarshal([]byte(text), &ids) != nil {
+		r.T.Fatalf("the property is %q", text)
+	}
+	return len(ids), awaits
+}
+
+func TestAColumnOfALargeTableKeepsItsNameWhileItWidens(t *testing.T) {
 	r := newRig(t)
 	p := r.topic(1, asJSON)[0]
-	send(p, `={"n":1,"n_incomplete":2}`)
+	send(p, `={"n":1}`)
 	r.pretendLarge(p)
 	send(p, `={"n":0.5}`)
 	for _, copied := range []bool{false, true} {
@@ -102,12 +119,14 @@ func TestAColumnOfALargeTableLosesItsNameWhileItWidens(t *testing.T) {
 			r.copyAll(p)
 		}
 		for name, want := range map[string]iceberg.Type{
-			"n": nil, "n_incomplete": iceberg.PrimitiveTypes.Int64, "n_incomplete_": iceberg.PrimitiveTypes.Int64,
-			"n_pending_double": iceberg.PrimitiveTypes.Float64,
+			"n": iceberg.PrimitiveTypes.Int64, "n_pending_double": iceberg.PrimitiveTypes.Float64,
 		} {
 			if got := r.columnType(name); got != want {
 				t.Errorf("copied %t: %s is a %v, want %v", copied, name, got, want)
 			}
+		}
+		if incomplete, awaits := r.incomplete(); !awaits || incomplete != 0 {
+			t.Errorf("copied %t: awaits a backfill %t, with %d incomplete columns", copied, awaits, incomplete)
 		}
 		if n := r.requests.Load(); n != 1 {
 			t.Errorf("copied %t: %d requests for a copy, want 1", copied, n)
@@ -139,7 +158,7 @@ func TestRawRowsOfASmallTableGetColumns(t *testing.T) {
 	}
 }
 
-func TestAColumnOfALargeTableLosesItsNameUntilRawRowsHaveIt(t *testing.T) {
+func TestAColumnOfALargeTableIsIncompleteUntilRawRowsHaveIt(t *testing.T) {
 	r := newRig(t)
 	p := r.topic(1)[0]
 	send(p, `={"n":1}`)
@@ -152,15 +171,16 @@ func TestAColumnOfALargeTableLosesItsNameUntilRawRowsHaveIt(t *testing.T) {
 		if copied {
 			r.copyAll(p)
 		}
-		if r.columnType("n") != nil || r.columnType("n_incomplete") == nil || r.requests.Load() != 1 {
-			t.Errorf("copied %t: n is a %v, after %d requests for a copy", copied, r.columnType("n"), r.requests.Load())
+		if incomplete, _ := r.incomplete(); incomplete != 1 || r.columnType("n") == nil || r.requests.Load() != 1 {
+			t.Errorf("copied %t: n is a %v, and %d columns are incomplete, after %d requests for a copy", copied,
+				r.columnType("n"), incomplete, r.requests.Load())
 		}
 		r.ahead.Add(int64(requestEvery))
 	}
 
 	r.backfill(p)
-	if r.columnType("n") == nil {
-		t.Error("n lacks its name after the backfill")
+	if _, awaits := r.incomplete(); awaits {
+		t.Error("the table still awaits its backfill")
 	}
 
 	send(p, `={"added":3}`) // no older record has this field

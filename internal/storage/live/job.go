@@ -240,16 +240,15 @@ func (j *job) publish(ctx context.Context) (*overlay.View, error) {
 			return nil, err
 		}
 	}
+	if j.awaitsBackfill() && !j.topic.Config.RemoteCopyDisable {
+		j.requestCopy(ctx, "a column lacks values")
+	}
 	if t.view != nil {
 		return t.view, nil
 	}
 
-	if j.awaitsBackfill() && !j.topic.Config.RemoteCopyDisable {
-		j.requestCopy(ctx, "a column lacks values")
-	}
-
 	before := t.store.written.Load()
-	view, err := t.overlay.View(ctx, t.files(), t.shownColumns(), j.settings.Files)
+	view, err := t.overlay.View(ctx, t.files(), t.columns.Columns(), t.unfilled, j.settings.Files)
 	j.writes = j.writes || err != nil || t.store.written.Load() > before
 	t.view = view
 	return view, err

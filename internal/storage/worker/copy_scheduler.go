@@ -115,7 +115,7 @@ func (c *copyScheduler) jobs(targets []tick.Target) []copying.Job {
 		if list := parts[topic.ID]; len(list) > 0 {
 			jobs = append(jobs, copying.Job{
 				Topic: topic, Targets: list, Urgent: c.pressure.active(), Changed: c.statuses.markChanged,
-				Verified: func() { wait.Notify(c.verified) }, Sparse: func() { c.wake() },
+				Verified: func() { wait.Notify(c.verified) }, NeedsRewrite: func() { c.wake() },
 			})
 		}
 	}

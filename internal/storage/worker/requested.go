@@ -11,7 +11,8 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
-// forRequests seals and copies the topics that a live table or the console has asked for, ahead of their target lag.
+// forRequests seals and copies the topics that a live table or the console has asked for, ahead of their target lag. It
+// also asks for a tick, because a live table requests a copy when it has begun a backfill.
 func (r *passRunner) forRequests(ctx context.Context) error {
 	requested := r.requests.Take()
 	if requested == nil {
@@ -23,6 +24,8 @@ func (r *passRunner) forRequests(ctx context.Context) error {
 	if len(topics) == 0 {
 		return nil
 	}
+	defer r.copies.wake()
+
 	targets, err := r.load(ctx, topics, math.MaxInt, func(tick.Target) bool { return true })
 	if err != nil {
 		return err

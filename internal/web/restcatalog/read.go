@@ -123,7 +123,11 @@ func (c *Catalog) loadTable(q *call) error {
 	if err != nil {
 		return err
 	}
-	return c.writeTable(q, entry, s.MetadataLocation(), c.copiedMetadata(q, entry, s))
+	raw, err := c.copiedMetadata(q, entry, s)
+	if err != nil {
+		return err
+	}
+	return c.writeTable(q, entry, s.MetadataLocation(), raw)
 }
 
 // writeTable responds with a table's metadata, unless the client has it.

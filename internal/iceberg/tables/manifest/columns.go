@@ -47,11 +47,11 @@ type Untyped struct {
 	Generation, StableSince int64 // of the table's typedcolumns.Decoding
 }
 
-// NeedsBackfill reports whether the file lacks a pending column, or was written before the topic had typed columns or
-// its decoding. An engine's file counts as lacking every pending column, because the engine may have copied nulls from
+// NeedsBackfill reports whether the file lacks a pending column or one for its leftovers, or was written before the topic
+// had typed columns or its decoding. An engine's file counts as lacking every pending column, because the engine may have copied nulls from
 // a file that did.
 func (f *File) NeedsBackfill(columns []typedcolumns.Column, untyped Untyped) bool {
-	if f.decodedOtherwise(untyped) {
+	if f.decodedOtherwise(untyped) || len(f.MissedLeftovers(columns)) > 0 {
 		return true
 	}
 	isWritten := func(c typedcolumns.Column) bool { return c.Role != typedcolumns.Empty }
@@ -113,6 +113,36 @@ func (f *File) MissedChanges(columns []typedcolumns.Column) (ids []int) {
 		}
 	}
 	return ids
+}
+
+// HasNewerColumn reports whether the file has a column of a replaced field besides the primary one.
+func (f *File) HasNewerColumn(r typedcolumns.Replacement) bool {
+	isNewer := func(c typedcolumns.Column) bool { return c.Role != typedcolumns.Primary && f.Counts(c.ID) }
+	return isNewer(r.Pending) || slices.ContainsFunc(r.Earlier, isNewer)
+}
+
+// MissedWaiting returns the ids of the primary columns for which the file may have lost values that only their pending
+// columns held. A truncation or a salvage rewrites a file without pending columns, and without a tally.
+func (f *File) MissedWaiting(replacements []typedcolumns.Replacement) (ids []int) {
+	if _, hasTally := f.Format(); hasTally || !f.Own() {
+		return nil
+	}
+
+	for _, r := range replacements {
+		if len(r.Earlier) > 0 && !f.Counts(r.Pending.ID) {
+			ids = append(ids, r.Earlier[len(r.Earlier)-1].ID)
+		}
+	}
+	return ids
+}
+
+// MayLackFieldInEntries reports whether the file may lack one of some fields, each of which is below a list or a map
+// of a column. Up to version 0.8.0, a column could gain such a field without a backfill.
+func (f *File) MayLackFieldInEntries(column int, fields []int) bool {
+	if f.Revision() >= typedcolumns.EntriesRevision || !f.Counts(column) {
+		return false
+	}
+	return slices.ContainsFunc(fields, func(id int) bool { return f.tally()[heldID+id] == 0 })
 }
 
 // DroppedValues returns how many of the file's rows are known to have lost their values, including deleted rows.

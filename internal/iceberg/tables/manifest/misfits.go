@@ -8,7 +8,8 @@ import (
 
 // The misfits are the last part of a file's tally.
 const (
-	keyFormID    = tallyID + 900  // + index
+	keyFormID    = tallyID + 900 // + index
+	lastFieldID  = tallyID + 950
 	misfitID     = tallyID + 1000 // + idsPerColumn × column id + cause
 	idsPerColumn = 16
 	heldID       = tallyID + 100_000_000 // + column id
@@ -24,6 +25,10 @@ func encodeMisfits(tally map[int]int64, m *typedcolumns.Misfits) {
 		if form != 0 {
 			tally[keyFormID+i] = int64(form)
 		}
+	}
+
+	if m.LastField > 0 {
+		tally[lastFieldID] = int64(m.LastField)
 	}
 
 	for i, kind := range m.Kinds() {
@@ -46,6 +51,8 @@ func addMisfits(sum *typedcolumns.Misfits, tally map[int]int64) {
 	for i := range sum.KeyForms {
 		sum.AddKeyForm(uint32(tally[keyFormID+i]))
 	}
+
+	sum.LastField = max(sum.LastField, int(tally[lastFieldID]))
 
 	for id, n := range tally {
 		code := id - misfitID

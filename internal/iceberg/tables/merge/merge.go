@@ -71,6 +71,8 @@ type Result struct {
 	Files int   // the number of replaced files
 	Bytes int64 // the size of the new files
 	More  bool  // more files need a repair or a merge
+	// Backfills means that the replaced files have lacked values.
+	Backfills bool
 }
 
 // Run rewrites a bounded number of files in one snapshot, keeping every record at or above the table's starts. It
@@ -174,6 +176,9 @@ func mergeStep(
 
 	m.Files = len(change.sources)
 	m.More = m.Files < dueFiles
+	m.Backfills = slices.ContainsFunc(change.sources, func(f manifest.File) bool {
+		return r.Typed && f.NeedsBackfill(r.backfill, r.untypedUntil)
+	})
 	for _, a := range change.written {
 		m.Bytes += a.Bytes
 	}

@@ -19,13 +19,23 @@ type Reconversion struct {
 	format      *typedcolumns.Format  // files of another format whose records this one may fill
 	columns     []typedcolumns.Column // files for which one of these was not widened
 	retired     []typedcolumns.Column // files that have one of these
+	inEntries   map[int][]int         // files that may lack one of these fields, which are below the lists and maps of a column
+	leftovers   bool                  // files with values that have no column, if the table has none for those yet
 	registered  map[schema.ID]bool    // files that missed one of these schemas
 }
 
 // ReconversionOf returns the selection that follows from the table alone, without the topic's settings and the registry.
 func ReconversionOf(s *tables.State) Reconversion {
 	columns := tables.TypedColumns(s.Metadata())
+	inEntries := map[int][]int{}
+	for _, c := range columns {
+		if fields := c.FieldsInEntries(); fields != nil {
+			inEntries[c.ID] = fields
+		}
+	}
+
 	return Reconversion{
+		inEntries:   inEntries,
 		columns:     columns,
 		retired:     needlessColumns(s),
 		oldRevision: slices.ContainsFunc(columns, typedcolumns.Column.FromSchema),
@@ -50,6 +60,7 @@ func reconversionFor(
 	r := ReconversionOf(s)
 	r.oldRevision = r.oldRevision || format.Decodes()
 	r.format = &format
+	r.leftovers = format.Leftovers && s.Auto() && !slices.ContainsFunc(r.columns, typedcolumns.Column.HoldsLeftovers)
 	r.registered = registered(ctx, schemas, files.MissingSchemas())
 	return r
 }
@@ -61,8 +72,13 @@ func (r *Reconversion) Needs(f *manifest.File) bool {
 	}
 	oldRevision := r.oldRevision && f.Revision() < typedcolumns.SchemaRevision
 	hasRetired := slices.ContainsFunc(r.retired, func(c typedcolumns.Column) bool { return f.Counts(c.ID) })
-	if oldRevision || hasRetired || len(f.MissedChanges(r.columns)) > 0 {
+	if oldRevision || hasRetired || len(f.MissedChanges(r.columns)) > 0 || (r.leftovers && f.HasLeftovers()) {
 		return true
+	}
+	for column, fields := range r.inEntries {
+		if f.MayLackFieldInEntries(column, fields) {
+			return true
+		}
 	}
 
 	otherFormat := r.format != nil && f.HasOtherFormat(*r.format)

@@ -37,11 +37,11 @@ const (
 // fields.
 func MayAwaitBackfill(s *tables.State, set *typedcolumns.Set) bool {
 	committedAhead := func(c typedcolumns.Column) bool { return !c.New && s.AddedAfterSnapshot(c.ID) }
-	return awaitsWidening(s, set) || (s.Snapshot() != 0 && slices.ContainsFunc(set.Columns(), committedAhead))
+	return AwaitsWidening(s, set) || (s.Snapshot() != 0 && slices.ContainsFunc(set.Columns(), committedAhead))
 }
 
-// awaitsWidening reports whether a set has a pending column whose backfill has not begun.
-func awaitsWidening(s *tables.State, set *typedcolumns.Set) bool {
+// AwaitsWidening reports whether a set has a pending column whose backfill has not begun.
+func AwaitsWidening(s *tables.State, set *typedcolumns.Set) bool {
 	return slices.ContainsFunc(set.Columns(), func(c typedcolumns.Column) bool {
 		return c.IsPending() && s.AddedAfterSnapshot(c.ID)
 	})
@@ -109,7 +109,7 @@ func Widen(
 	if !small(groups) || files.Any(base.MayLackValues) {
 		return nil, nil, nil
 	}
-	if lacks, _ := tables.LacksValues(files, base, set.Format()); !lacks && !awaitsWidening(base, set) {
+	if lacks, _ := tables.LacksValues(files, base, set.Format()); !lacks && !AwaitsWidening(base, set) {
 		return nil, nil, nil
 	}
 

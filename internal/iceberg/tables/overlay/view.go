@@ -36,9 +36,11 @@ type View struct {
 }
 
 // View uploads what an engine needs to read the base's rows that are not hidden and the added files, with some typed
-// columns. If that is the base itself, it writes nothing.
+// columns. incomplete has the ids of those that lack values in the base. If the view is the base itself, View writes
+// nothing.
 func (o *Overlay) View(
-	ctx context.Context, added []MixedFile, columns []typedcolumns.Column, options datafile.Options,
+	ctx context.Context, added []MixedFile, columns []typedcolumns.Column, incomplete map[int]bool,
+	options datafile.Options,
 ) (*View, error) {
 	schema, err := o.schemaWith(columns)
 	if err != nil {
@@ -47,6 +49,9 @@ func (o *Overlay) View(
 
 	m := o.base.Metadata()
 	properties := viewProperties(m)
+	if len(incomplete) > 0 || slices.ContainsFunc(columns, typedcolumns.Column.IsPending) {
+		notices.SetBackfill(properties, incomplete)
+	}
 	if len(columns) > 0 {
 		if err := o.addWarnings(ctx, properties, added); err != nil {
 			return nil, err

@@ -237,7 +237,7 @@ func (c *columns) fileTally() *typedcolumns.Tally {
 // it.
 func (c *columns) outgrown(ctx context.Context, v *valueDecoder, row *datafile.Row, rows []datafile.Row) (bool, error) {
 	if c.current.MustLearn() {
-		c.current.Learn(ctx, c.schemas, func(yield func(*record.Record) bool) {
+		c.current.LearnFor(ctx, c.schemas, &row.Record, func(yield func(*record.Record) bool) {
 			if yield(&row.Record) {
 				c.records(ctx, v, rows)(yield)
 			}

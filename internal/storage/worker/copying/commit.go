@@ -9,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
@@ -69,6 +70,9 @@ func (c *Copier) commit(
 			c.reportCommitted(ctx, j, list, helpersOf(files))
 			if columns != nil {
 				c.Observer.ValuesUnfit(j.Topic.Name, columns.Unfit.Load())
+			}
+			if merge.AwaitsWidening(planned, columns) {
+				j.needsRewrite()
 			}
 			if err != nil {
 				return partialCommitError{err}

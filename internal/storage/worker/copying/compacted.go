@@ -89,7 +89,7 @@ func (c *Copier) appendFiles(
 // reportSparse asks for maintenance if dead rows gather faster than the ticks remove them.
 func (c *Copier) reportSparse(ctx context.Context, j *Job, table *Table, state *tables.State) {
 	files, err := table.Files(ctx, state)
-	if err != nil || j.Sparse == nil { // the next round reports the error
+	if err != nil || j.NeedsRewrite == nil { // the next round reports the error
 		return
 	}
 	bloated := merge.Bloated(files, c.Settings().TargetFileBytes)
@@ -100,7 +100,7 @@ func (c *Copier) reportSparse(ctx context.Context, j *Job, table *Table, state *
 	}
 	c.mu.Unlock()
 	if due {
-		j.Sparse()
+		j.needsRewrite()
 	}
 }
 

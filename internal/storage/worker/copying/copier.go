@@ -161,8 +161,9 @@ type Job struct {
 	Urgent bool
 	// Verified is called when more segments may be dropped from Redis. It must not block, and may be nil.
 	Verified func()
-	// Sparse is called when a compacted table has many dead rows. It must not block, and may be nil.
-	Sparse func()
+	// NeedsRewrite is called when the table's files should not wait for a tick: a compacted table has many dead rows, or a
+	// column awaits its backfill. It must not block, and may be nil.
+	NeedsRewrite func()
 	// Changed is called after a write to a partition's registry. It must not block, and may be nil.
 	Changed func(partition.Ref)
 }
@@ -170,6 +171,12 @@ type Job struct {
 func (j *Job) changed(t *tick.Target) {
 	if j.Changed != nil {
 		j.Changed(t.Ref)
+	}
+}
+
+func (j *Job) needsRewrite() {
+	if j.NeedsRewrite != nil {
+		j.NeedsRewrite()
 	}
 }
 

@@ -241,7 +241,8 @@ func (m *Maintainer) merge(
 	}
 
 	err = topic.trims.recordRewrites(ctx, table, after, m.now())
-	if err == nil && merged.More && settings.Merge.Sparse && !settings.Merge.Yield() { // updates do not wait for ticks
+	isUrgent := settings.Merge.Sparse || merged.Backfills // Updates and backfills do not wait for ticks.
+	if err == nil && merged.More && isUrgent && !settings.Merge.Yield() {
 		return m.merge(ctx, table, after, job, settings, topic)
 	}
 	return err

@@ -1,0 +1,91 @@
+package backfill
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+)
+
+// query returns the query of the table's view. source is the SQL name of the table without guards.
+func (t *Table) query(source string) string {
+	var list []string
+	t.eachColumn(func(c iceberg.NestedField, f *field) {
+		if f == nil {
+			list = append(list, column(c.Name))
+		} else {
+			list = append(list, t.expression(f)+" AS "+sqltext.Identifier(f.name))
+		}
+	})
+	return "SELECT " + strings.Join(list, ", ") + " FROM " + source + " AS t"
+}
+
+func column(name string) string { return "t." + sqltext.Identifier(name) }
+
+// expression returns the values of a field, in its new type. DuckDB computes it only if the query uses the column.
+func (t *Table) expression(f *field) string {
+	newest := f.columns[0]
+	asNewest := func(value string) string { return fmt.Sprintf("cast_to_type(%s, %s)", value, column(newest.Name)) }
+	if !f.converts {
+		return asNewest("error(" + sqltext.Literal(t.Explain(f.name)) + ")")
+	}
+
+	values := []string{column(newest.Name)}
+	for _, earlier := range f.columns[1:] {
+		values = append(values, asNewest(castable(column(earlier.Name), &earlier.Column, &newest.Column, 0)))
+	}
+	return "coalesce(" + strings.Join(values, ", ") + ")"
+}
+
+// castable returns a value of one type in a form that DuckDB can cast to another. A cast widens numbers and adds fields.
+// What remains are the parts that were undecided, which have had only blank text or empty objects. depth keeps the names
+// of nested lambdas apart.
+func castable(value string, from, to *datafile.Column, depth int) string {
+	entry := fmt.Sprintf("entry%d", depth)
+	switch {
+	case !decidesPart(from, to):
+		return value
+	case from.Undecided:
+		return "NULL"
+	case autotype.IsUndecided(from) && to.Kind == datafile.Struct:
+		return unlessNull(value, sqltext.Identifier(to.Fields[0].Name)+" := NULL")
+	case from.Kind != to.Kind:
+		return "NULL"
+	case from.Kind == datafile.List:
+		element := castable(entry, &from.Fields[0], &to.Fields[0], depth+1)
+		return fmt.Sprintf("list_transform(%s, lambda %s: %s)", value, entry, element)
+	case from.Kind == datafile.Map:
+		element := castable(entry+".value", &from.Fields[1], &to.Fields[1], depth+1)
+		return fmt.Sprintf("map_from_entries(list_transform(map_entries(%s), lambda %s: (%[2]s.key, %s)))", value, entry, element)
+	}
+
+	var members []string
+	for i := range from.Fields {
+		name := from.Fields[i].Name
+		member := fmt.Sprintf("struct_extract(%s, %s)", value, sqltext.Literal(name))
+		members = append(members, sqltext.Identifier(name)+" := "+castable(member, &from.Fields[i], &to.Fields[i], depth))
+	}
+	return unlessNull(value, members...)
+}
+
+// unlessNull returns a struct of some members, or null if a value is null.
+func unlessNull(value string, members ...string) string {
+	return fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN struct_pack(%s) END", value, strings.Join(members, ", "))
+}
+
+// decidesPart reports whether a type has an undecided part that is no longer text, or a map, in another.
+func decidesPart(from, to *datafile.Column) bool {
+	if autotype.IsUndecided(from) && from.Kind != to.Kind {
+		return true
+	}
+	for i := range from.Fields {
+		if decidesPart(&from.Fields[i], &to.Fields[i]) {
+			return true
+		}
+	}
+	return false
+}

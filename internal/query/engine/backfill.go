@@ -1,0 +1,92 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/query/backfill"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
+	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+	"github.com/korvet-io/korvet/internal/util/wait"
+)
+
+// backfillPause is the time between two attempts of a query that needs the end of a backfill.
+const backfillPause = 250 * time.Millisecond
+
+// errBackfill is the Cause of a failure that ends with a backfill.
+var errBackfill = errors.New("a column awaits its backfill")
+
+// guardBackfill guards the columns of a loaded table that lack values, and gives the table a view. urlPath is that of
+// DuckDB's request.
+func (v *visit) guardBackfill(urlPath string, response *heldResponse) error {
+	name, isTable := catalogrelay.TableOf(urlPath)
+	if !isTable || response.status != http.StatusOK || v.onlyLists(name) {
+		return nil
+	}
+	table, err := backfill.Parse(slices.Clone(response.Bytes()))
+	if table == nil {
+		return err
+	}
+
+	guarded, err := table.GuardedResponse()
+	if err != nil {
+		return err
+	}
+	response.header.Del("Content-Length")
+	response.Reset()
+	response.Write(guarded)
+
+	if !v.views.Add(urlPath, table) { // The query passes the view by, for example with the name of the catalog.
+		v.guarded.Store(table)
+	}
+	return nil
+}
+
+// onlyLists reports whether the query loads a table only to list its columns.
+func (v *visit) onlyLists(table string) bool {
+	isNamed := func(name string) bool { return strings.EqualFold(name, table) }
+	return v.outline.listsColumns() && !slices.ContainsFunc(v.outline.Names, isNamed)
+}
+
+// bindWithViews is bindQuery, and binds the query again whenever it has loaded a table that needs a view.
+func (x *execution) bindWithViews() ([]result.Column, error) {
+	for {
+		before := x.visit.views.Len()
+		columns, err := x.bindQuery()
+		if x.visit.views.Len() == before || !x.session.isRunning() {
+			return columns, err
+		}
+
+		x.visit.guarded.Store(nil)
+		namespace := x.settings.Namespace
+		views := x.visit.views.Statements(sqltext.CatalogAlias(namespace), x.job.schema(namespace))
+		if _, err := x.session.exchange("ROLLBACK; "+views+"BEGIN;", maxAnswerBytes); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// backfillError returns the error for an exception that a column which awaits a backfill has caused, or nil.
+func (x *execution) backfillError(thrown *exception) *Error {
+	if x.visit.views.Len() == 0 || !backfill.IsRefusal(thrown.Message) {
+		return nil
+	}
+
+	message := thrown.Message
+	if guarded := x.visit.guarded.Load(); guarded != nil {
+		message = guarded.Explain(guarded.Guarded()...)
+	}
+	return &Error{Kind: Unavailable, Message: message, Cause: errBackfill}
+}
+
+// awaitBackfill pauses a query that has failed for a backfill, and reports whether it may run again.
+func (e *Engine) awaitBackfill(j *job) bool {
+	ctx, cancel := context.WithDeadline(j.ctx, j.began.Add(e.settings.timeout()))
+	defer cancel()
+	return !j.output.hasBegun() && wait.Sleep(ctx, backfillPause)
+}

@@ -12,15 +12,15 @@ import (
 var signatures = map[string]string{
 	"lower upper trim btrim ltrim rtrim length md5 concat concat_ws replace strpos starts_with to_date": "text",
 	"regexp_replace regexp_match regexp_matches string_to_array":                                        "text",
-	"date_trunc date_part timezone":                                                                     "text any text",
-	"to_char string_agg array_to_string":                                                                "any text",
-	"split_part":                                                                                        "text text int4",
-	"left right substr substring lpad rpad repeat":                                                      "text int4 any",
-	"round trunc lag lead nth_value":                                                                    "any int4 any",
-	"ntile make_date":                                                                                   "int4",
-	"percentile_cont percentile_disc to_timestamp power sqrt abs":                                       "float8 any",
-	"width_bucket": "float8 float8 float8 int4",
-	"date_bin":     "interval any",
+	"date_trunc date_part timezone":                               "text any text",
+	"to_char string_agg array_to_string":                          "any text",
+	"split_part":                                                  "text text int4",
+	"left right substr substring lpad rpad repeat":                "text int4 any",
+	"round trunc lag lead nth_value":                              "any int4 any",
+	"ntile make_date":                                             "int4",
+	"percentile_cont percentile_disc to_timestamp power sqrt abs": "float8 any",
+	"width_bucket":                                                "float8 float8 float8 int4",
+	"date_bin":                                                    "interval any",
 }
 
 // argumentType returns the type of a function's argument, of which the first is 0, or the zero Type.

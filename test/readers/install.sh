@@ -4,7 +4,7 @@
 # debezium/ its engine, postgres a link to PostgreSQL's programs, cli/ a home folder with DuckDB's shell in bin/,
 # duckdb/ a value for korvet.sql.duckdb-dir.
 # Nothing is done when they are there already. The folder is ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/readers-<hash of the pins>.
-# Programs that the system lacks (python3-venv, java, maven) are installed by apt-get where that is possible.
+# Programs that the system lacks (java, maven) are installed by apt-get where that is possible, and Python by micromamba.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -13,7 +13,7 @@ trino=476
 # shellcheck source=scripts/packages.sh
 source "$here/../../scripts/packages.sh"
 
-hash=$(cat "$here"/python/requirements*.txt "$here/java/spark.xml" <(echo "trino $trino") | sha256sum | cut -c1-12)
+hash=$(cat "$here"/python/requirements*.txt "$here/java/spark.xml" <(echo "trino $trino python $python_version") | sha256sum | cut -c1-12)
 dir=$cache/readers-$hash
 
 # once NAME COMMAND...: runs the command unless it has run to its end before.
@@ -26,10 +26,8 @@ once() {
 pip_install() { "$dir/python/bin/pip" install -q --disable-pip-version-check -r "$here/python/$1" >&2; }
 
 install_engines() {
-  need python3 python3
-  python3 -c 'import ensurepip' 2>/dev/null || install_package python3-venv ensurepip
   rm -rf "$dir/python"
-  python3 -m venv "$dir/python"
+  make_venv "$dir/python"
   pip_install requirements.txt
 }
 

@@ -89,3 +89,19 @@ func TestATagOfAnotherVersionGetsNoReleaseNotes(t *testing.T) {
 		t.Errorf("the script printed %q (error %v), want a refusal that names the program and the chart", out, err)
 	}
 }
+
+func TestAPythonThatTheMachineLacksComesFromCondaForge(t *testing.T) {
+	t.Setenv("KORVET_TEST_CACHE", t.TempDir())
+	standIn(t, "python3.99", "exit 127") // a version manager's shim
+	standIn(t, "micromamba", `
+		bin=$KORVET_TEST_CACHE/python-3.99/bin
+		mkdir -p "$bin"
+		printf '#!/bin/sh\necho "installed: $*"' >"$bin/python3"
+		chmod +x "$bin/python3"`)
+
+	script := "source ../../scripts/packages.sh && make_venv folder 3.99"
+	out, err := exec.CommandContext(t.Context(), "bash", "-c", script).CombinedOutput()
+	if err != nil || string(out) != "installed: -m venv folder\n" {
+		t.Errorf("make_venv printed %q (error %v), want a call of the installed Python", out, err)
+	}
+}

@@ -9,9 +9,7 @@ cache=${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/korvet-test}
 source "$here/../../../scripts/packages.sh"
 
 install_python() {
-  need python3 python3
-  python3 -c 'import ensurepip' 2>/dev/null || install_package python3-venv ensurepip
-  python3 -m venv "$dir"
+  make_venv "$dir" "$python_version"
   "$dir/bin/pip" install -q --disable-pip-version-check --no-deps -r "$pins"
 }
 
@@ -34,14 +32,14 @@ if command -v flock >/dev/null; then flock 9; fi # two test runs at once: the se
 
 case ${1:-} in
   python) pins=$here/python/requirements.txt install=install_python ;;
-  superset) pins=$here/python/superset.txt install=install_python ;;
+  superset) pins=$here/python/superset.txt install=install_python python_version=3.11 ;; # for its NumPy 1 and pandas 2.1
   node) pins=$here/node/package-lock.json install=install_node ;;
   java) pins=$here/java/pom.xml install=install_java ;;
   psql) need psql postgresql-client; exit ;;
   *) echo "usage: install.sh python|superset|node|java|psql" >&2; exit 2 ;;
 esac
 
-dir=$cache/postgres-$1-$(sha256sum <"$pins" | cut -c1-12)
+dir=$cache/postgres-$1-$(cat "$pins" <(echo "python $python_version") | sha256sum | cut -c1-12)
 if [[ ! -f $dir/complete ]]; then
   rm -rf "$dir"
   mkdir -p "$dir"

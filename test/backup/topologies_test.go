@@ -148,6 +148,7 @@ func TestSentinelWithoutAStoreIsBackedUpUnderTraffic(t *testing.T) {
 func TestABackupIsTheWayBackFromAnUpgrade(t *testing.T) {
 	t.Run("0.6.0", func(t *testing.T) { upgradeAndGoBack(t, harness.Format6, 6) })
 	t.Run("0.7.0", func(t *testing.T) { upgradeAndGoBack(t, harness.Format7, 7) })
+	t.Run("0.8.0", func(t *testing.T) { upgradeAndGoBack(t, harness.Format8, 8) })
 }
 
 func upgradeAndGoBack(t *testing.T, commit string, format int) {

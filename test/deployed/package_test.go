@@ -20,7 +20,8 @@ func (g *guest) install(file string) {
 
 func TestAnUpgradeOfThePackageKeepsTheDataThroughAReboot(t *testing.T) {
 	// The package of 0.6.0 uses the distribution's Redis, and later ones run their own beside it.
-	for version, redisUsers := range map[string]string{"0.6.0": "redis", "0.7.0": "korvet redis"} {
+	releases := map[string]string{"0.6.0": "redis", "0.7.0": "korvet redis", "0.8.0": "korvet redis"}
+	for version, redisUsers := range releases {
 		t.Run(version, func(t *testing.T) { upgradePackage(t, version, redisUsers) })
 	}
 }

@@ -23,6 +23,7 @@ package_release() {
   git archive "$1" | tar -x -C "$tree"
   cp "$(go run ./test/harness/cmd/prepare "$1")" "$tree/dist/stage/korvet"
   touch "$tree"/dist/stage/{README.md,THIRD_PARTY_LICENSES,completions/korvet.{bash,zsh,fish}}
+  cp -R "$tree/docs" "$tree/dist/stage" # From 0.8.0 on, the package takes the manual from there.
 
   nfpm=$(sed -n 's/^nfpm=//p' scripts/dist.sh)
   VERSION=$2 ARCH=amd64 go -C "$tree" run "$nfpm" package --config deploy/package/nfpm.yml --target "$payload/korvet-$2.deb"
@@ -78,6 +79,7 @@ unpack_binary arm64 "$guest/korvet-arm64"
 "$payload/korvet" duckdb download --index-url "$index" --platform linux/arm64 "$guest/wheels-arm64"
 package_release b71c006c 0.6.0
 package_release 0c85a792 0.7.0
+package_release 2f0c6657 0.8.0
 build_images
 install_from_conda_forge "$guest/node" kubernetes-node coredns
 cp "$guest"/node/bin/{kubelet,coredns} "$payload"

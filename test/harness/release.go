@@ -20,13 +20,14 @@ const (
 	Format5 = "bb16755042ab1ca5dfaed8139fa4b0a8971c0fe3" // 0.5.0
 	Format6 = "b71c006cd262dabca8f2cdf77402812631719919" // 0.6.0
 	Format7 = "0c85a7924f59f89cfbdfdebd6d3497f79eb969a7" // 0.7.0
+	Format8 = "2f0c665798a2774fcf5bec1b62fe6aeae80cda71" // 0.8.0
 
-	LastRelease = Format7
+	LastRelease = Format8
 )
 
 // Releases lists the released commits, oldest first.
 func Releases() []string {
-	return []string{Format1, Format2, Format3, Format4, Format5, Format6, Format7}
+	return []string{Format1, Format2, Format3, Format4, Format5, Format6, Format7, Format8}
 }
 
 // ErrNoHistory means that a shallow checkout lacks a released commit.

@@ -28,6 +28,7 @@ type installation struct {
 	release string // the binary
 	admin   *kadm.Client
 	cold    map[string]int64 // by topic: the offset below which records leave Redis before the upgrade
+	raised  []func()         // the checks that follow korvet upgrade
 }
 
 // requireOpensWhole has a release store data with each feature of its format. Each of the writing functions returns the
@@ -61,6 +62,9 @@ func requireWholeAfter(t *testing.T, commit string, format int, step func(*insta
 	if format >= 7 {
 		checks = append(checks, in.writePrefixed(), in.writeDroppedValues(), in.writeStreamsGroup())
 	}
+	if format >= 8 {
+		checks = append(checks, in.writeSamples(), in.writeConverted(), in.writeAutoHistory(), in.writeRestoredTopic())
+	}
 	for topic, offset := range in.cold {
 		awaitCold(t, in.admin, offset, topic)
 	}
@@ -72,6 +76,11 @@ func requireWholeAfter(t *testing.T, commit string, format int, step func(*insta
 	}
 	if got := in.broker.Redis.Text("HGET", "korvet:meta", "format"); got != fmt.Sprint(format) {
 		t.Errorf("the format is %s without korvet upgrade, want %d", got, format)
+	}
+
+	in.raiseFormat(format)
+	for _, verify := range in.raised {
+		verify()
 	}
 }
 

@@ -27,26 +27,30 @@ func (in *installation) writePrefixed() func() {
 
 // writeDroppedValues leaves a row that has lost its raw value.
 func (in *installation) writeDroppedValues() func() {
-	awaitDescribed := func(text string) {
-		redistest.Eventually(in.T, text, func() bool {
-			out, _ := run(in.T, in.release, "tables", "describe", "levels", in.tier, "--redis-uri", in.broker.Redis.URI())
-			return strings.Contains(out, text)
-		})
-	}
-
 	in.create("levels", "remote.storage.iceberg.value.format=json retention.ms=2000 "+topicconfig.TableRetention+"=-1")
 	in.produce("levels", "a", []byte(`{"level":1}`))
-	awaitDescribed("have left the log")
-
-	// A change of the setting is applied at once, whereas rows that expire later wait for the next merge.
-	drop := []kadm.AlterConfig{{Name: topicconfig.HistoryValues, Value: new(topicconfig.DropValues)}}
-	check(in.T, must(in.admin.AlterTopicConfigs(in.Context(), drop, "levels"))(in.T)[0].Err)
-	awaitDescribed("1 dropped")
+	in.dropValue("levels")
 
 	return func() {
 		in.produce("levels", "b", []byte(`{"level":2}`))
 		in.awaitRows("levels", "level=int(1); level=int(2)")
 	}
+}
+
+// dropValue waits until a topic's only record has expired, and has the release drop the raw value of its row.
+func (in *installation) dropValue(topic string) {
+	awaitDescribed := func(text string) {
+		redistest.Eventually(in.T, text, func() bool {
+			out, _ := run(in.T, in.release, "tables", "describe", topic, in.tier, "--redis-uri", in.broker.Redis.URI())
+			return strings.Contains(out, text)
+		})
+	}
+	awaitDescribed("have left the log")
+
+	// A change of the setting is applied at once, whereas rows that expire later wait for the next merge.
+	drop := []kadm.AlterConfig{{Name: topicconfig.HistoryValues, Value: new(topicconfig.DropValues)}}
+	check(in.T, must(in.admin.AlterTopicConfigs(in.Context(), drop, topic))(in.T)[0].Err)
+	awaitDescribed("1 dropped")
 }
 
 // writeStreamsGroup has a member join a streams group.

@@ -87,8 +87,8 @@ func cellText(column *datafile.Column, c *datafile.Cell) string {
 	return fmt.Sprintf("%s=%s", column.Name, text.Bytes)
 }
 
-// rows formats the cells in a table's data files, in offset order.
-func (tt *typedTables) rows(topic string) string {
+// rows formats the cells in a table's data files, in offset order. With names, it shows only those columns.
+func (tt *typedTables) rows(topic string, names ...string) string {
 	files := tt.describe(topic).Data
 	typed := tt.columns(topic)
 	var rows []string
@@ -101,7 +101,8 @@ func (tt *typedTables) rows(topic string) string {
 		_, _, err := file.Read(tt.Context(), data, datafile.Request{Bytes: 1 << 30}, func(row *datafile.Row) bool {
 			var cells []string
 			for i, c := range row.Cells {
-				if c.Valid {
+				shown := len(names) == 0 || slices.Contains(names, typed[i].Name)
+				if c.Valid && shown {
 					cells = append(cells, cellText(&typed[i], &c))
 				}
 			}
@@ -114,12 +115,12 @@ func (tt *typedTables) rows(topic string) string {
 	return strings.Join(rows, "; ")
 }
 
-func (tt *typedTables) awaitRows(topic, want string) {
+func (tt *typedTables) awaitRows(topic, want string, names ...string) {
 	tt.Helper()
 	got := ""
 	defer func() { tt.Logf("%s has the rows %q", topic, got) }()
 	redistest.Eventually(tt, topic+" has the rows "+want, func() bool {
-		got = tt.rows(topic)
+		got = tt.rows(topic, names...)
 		return got == want && tt.describe(topic).Backfill.Files == 0
 	})
 }

@@ -125,7 +125,7 @@ func saramaConsume(ctx context.Context, addr, topic string, partition int32, cou
 			}
 			records = append(records, out)
 		case err := <-p.Errors():
-			return records, fmt.Errorf("fetch after %d records: %w", len(records), err)
+			return records, fmt.Errorf("fetch after %d records: %w", len(records), *err)
 		case <-ctx.Done():
 			return records, fmt.Errorf("fetch after %d records: %w", len(records), ctx.Err())
 		}

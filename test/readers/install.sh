@@ -64,6 +64,16 @@ install_jars() {
     -Dbuild.dir="$dir/target" >&2
 }
 
+# Spark 4.1 is the latest for which Iceberg has a runtime. Its Hadoop fails on Java 24 and later, so it gets its own Java.
+install_spark_java() {
+  local java=$cache/openjdk-21 packages
+  install_from_conda_forge "$java" openjdk=21
+
+  packages=$("$dir/python/bin/python" -c 'import sysconfig; print(sysconfig.get_path("purelib"))')
+  mkdir -p "$packages/pyspark/conf"
+  printf 'export JAVA_HOME=%q\n' "$java/lib/jvm" >"$packages/pyspark/conf/spark-env.sh"
+}
+
 install_rest() {
   need mvn maven
   rm -rf "$dir/rest"
@@ -118,10 +128,15 @@ case ${1:-} in
     need java default-jre-headless
     once "rest-$(sha256sum < "$here/java/rest.xml" | cut -c1-12)" install_rest
     ;;
-  spark | trino)
+  spark)
+    once long pip_install requirements-long.txt
+    once jars install_jars
+    once spark-java install_spark_java
+    ;;
+  trino)
     need java default-jre-headless
     once long pip_install requirements-long.txt
-    if [[ $1 == spark ]]; then once jars install_jars; else once trino install_trino; fi
+    once trino install_trino
     ;;
   *) echo "usage: install.sh engines|cli|data|serializers|spark|trino|rest|debezium|postgres" >&2; exit 2 ;;
 esac

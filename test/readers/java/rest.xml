@@ -7,7 +7,7 @@
   <packaging>pom</packaging>
   <properties>
     <iceberg.version>1.10.1</iceberg.version>
-    <hadoop.version>3.4.2</hadoop.version>
+    <hadoop.version>3.4.3</hadoop.version>
     <build.dir>target</build.dir>
   </properties>
   <build>

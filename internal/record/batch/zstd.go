@@ -111,7 +111,9 @@ func appendZstd(dst, src []byte, level int) []byte {
 	if level == DefaultLevel {
 		level = zstdDefaultLevel
 	}
-	speed := zstd.EncoderLevelFromZstd(level)
+
+	// The encoder for levels from 18 on is 5 to 40 times slower and holds about 30 MB, so it is not used.
+	speed := min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	pool := &zstdEncoders[speed]
 	e, ok := pool.Get().(*zstd.Encoder)
 	if !ok {

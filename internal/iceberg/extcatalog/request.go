@@ -76,7 +76,7 @@ func (c *Catalog) open(ctx context.Context) (catalog.Catalog, error) {
 func (c *Catalog) load(ctx context.Context) (catalog.Catalog, error) {
 	p := iceberg.Properties(maps.Clone(c.settings.Properties))
 	p["type"], p["uri"] = c.settings.Type, c.settings.URI
-	cat, err := catalog.Load(ctx, p.Get("name", "korvet"), p)
+	cat, err := connect(ctx, p)
 	if err != nil {
 		return nil, fmt.Errorf("%w of type %s: %w", errUnreachable, c.settings.Type, err)
 	}

@@ -30,5 +30,5 @@ if [[ ${1:-} == full ]]; then
   test/tpch/install.sh >/dev/null
   scripts/kerberos.sh >/dev/null
   scripts/deploy-tools.sh kubernetes
-  for store in garage seaweedfs minio azurite adlfs hadoop; do test/stores/install.sh "$store" >/dev/null; done
+  for store in garage seaweedfs minio azurite adlfs hadoop hive; do test/stores/install.sh "$store" >/dev/null; done
 fi

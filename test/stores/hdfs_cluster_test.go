@@ -15,7 +15,8 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// miniCluster is a running hadoop/Cluster.java. Its directory /korvet belongs to the user korvet.
+// miniCluster is a running hadoop/Cluster.java. Its directory /korvet belongs to the user korvet. Its methods start and
+// answer also serve hive/Metastore.java.
 type miniCluster struct {
 	root string // the location of /korvet
 	dir  string // holds the clients' settings

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# install.sh garage|seaweedfs|minio|azurite|adlfs|hadoop installs a store or a client, unless it is there already, and prints
-# the folder of its programs. They are kept in ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/stores.
+# install.sh garage|seaweedfs|minio|azurite|adlfs|hadoop|hive installs a store, a catalog or a client, unless it is
+# there already, and prints the folder of its programs. They are kept in
+# ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/stores.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -35,14 +36,15 @@ from_pypi() { # from_pypi PACKAGE VERSION: prints a folder for PYTHONPATH, to us
   echo "$prefix"
 }
 
-minicluster() { # prints a folder with Hadoop's jars
+from_maven() { # from_maven FOLDER: prints a folder with the dependencies of FOLDER/pom.xml, whose archives are unpacked
   local prefix
-  prefix=$cache/hadoop-$(sha256sum <"$here/hadoop/pom.xml" | cut -c1-12)
+  prefix=$cache/$1-$(sha256sum <"$here/$1/pom.xml" | cut -c1-12)
   need javac default-jdk-headless
   if [[ ! -f $prefix/complete ]]; then
     need mvn maven
-    mvn -q -B -f "$here/hadoop/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$prefix" \
+    mvn -q -B -f "$here/$1/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$prefix" \
       -Dbuild.dir="$prefix/target" >&2
+    find "$prefix" -maxdepth 1 -name '*.tar.gz' -print0 | xargs -0 -I{} tar -xzf {} -C "$prefix" --strip-components=1
     touch "$prefix/complete"
   fi
   echo "$prefix"
@@ -58,6 +60,6 @@ case ${1:-} in
   minio) from_conda_forge minio-server 2025.01.20.14.49.07 ;;
   azurite) from_npm azurite 3.35.0 ;; # this version runs on Node.js 20
   adlfs) from_pypi adlfs 2026.8.0 ;; # PyIceberg reads from Azure with it
-  hadoop) minicluster ;;
-  *) echo 'usage: install.sh garage|seaweedfs|minio|azurite|adlfs|hadoop' >&2; exit 2 ;;
+  hadoop | hive) from_maven "$1" ;;
+  *) echo 'usage: install.sh garage|seaweedfs|minio|azurite|adlfs|hadoop|hive' >&2; exit 2 ;;
 esac

@@ -64,7 +64,9 @@ func awsSettings(ctx context.Context, p iceberg.Properties) (aws.Config, error) 
 		options = append(options, config.WithRetryMode(mode))
 	}
 
-	id, secret, token := p[iceglue.AccessKeyID], p[iceglue.SecretAccessKey], p[iceglue.SessionToken]
+	id := p[iceglue.AccessKeyID]
+	secret := p[iceglue.SecretAccessKey]
+	token := p[iceglue.SessionToken]
 	switch {
 	case id != "" && secret != "":
 		options = append(options, config.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(id, secret, token)))

@@ -178,8 +178,20 @@ func (c *columns) begin(ctx context.Context, v *valueDecoder, rows []datafile.Ro
 	if learned {
 		c.current = c.shredder()
 	}
+	for !c.fixed && c.changesForFirst(ctx, v, rows) {
+		c.current = c.shredder()
+	}
 	c.next = c.current
 	c.tally = &typedcolumns.Tally{}
+}
+
+// changesForFirst has the set learn what only splitting a file's first row shows, such as a value without a column, and
+// reports whether the set has changed. A file cannot end before that row.
+func (c *columns) changesForFirst(ctx context.Context, v *valueDecoder, rows []datafile.Row) bool {
+	for first := range c.records(ctx, v, rows[:min(1, len(rows))]) {
+		_, _ = c.current.SplitAndLearn(ctx, c.schemas, first) // The copy reports a failure when it comes to the row.
+	}
+	return c.current.Stale()
 }
 
 // fileOptions adds the columns of the file that began last to its options.

@@ -3,6 +3,7 @@ package readers_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/korvet-io/korvet/test/harness"
@@ -112,6 +114,35 @@ func TestQueriesAreRightWhileABackfillIsHeldUp(t *testing.T) {
 	if got := w.askBroker("SELECT sum(code)::VARCHAR FROM sales"); got != `[["1820000"]]` {
 		t.Errorf("a query that waits for the backfill gives %s", got)
 	}
+}
+
+func TestAQueryThatHasWaitedReadsTheBackfilledVersion(t *testing.T) {
+	t.Parallel()
+	w, s := newBackfillWorld(t)
+	w.createTiered("late")
+	s.run(linesOf(largeRows, `{"n":%d}`), "produce", "late")
+	w.awaitEnd("late", largeRows)
+
+	// The rows have only raw values so far. The live table adds their column.
+	w.restartWith(withoutWorker)
+	s.run("", "topics", "alter", "late", "--table", "json")
+	s.run(`{"n":0}`, "produce", "late")
+	eventually(t, func() error {
+		if _, body := w.broker.Get("/iceberg/v1/namespaces/korvet_live/tables/late"); !strings.Contains(body, "korvet.backfill") {
+			return errors.New("the table awaits no backfill")
+		}
+		return nil
+	})
+
+	var queries sync.WaitGroup
+	defer queries.Wait()
+	queries.Go(func() { s.expectAnswer("SELECT max(n) FROM korvet.late", "260000") })
+	queries.Go(func() {
+		if got := w.askBroker("SELECT max(n) FROM korvet.late"); got != "[[260000]]" {
+			t.Errorf("the broker gives %s", got)
+		}
+	})
+	harness.StartWorker(t, w.broker.Redis, w.args...)
 }
 
 func TestABackfillDoesNotWaitForATick(t *testing.T) {

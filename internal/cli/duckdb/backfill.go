@@ -1,15 +1,12 @@
 package duckdb
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -32,13 +29,14 @@ var standardInput = regexp.MustCompile(`/dev/(stdin|fd/)|/proc/self/fd/`)
 // backfills keeps DuckDB from reading a column that lacks values. See package backfill.
 //
 // Views can be created only when DuckDB starts. A single query has done nothing by the time that it loads a table, so it
-// is started again with a view. Other statements wait for the backfill for a while, and then get guarded columns.
+// is started again with a view. Other statements get guarded columns, if possible after a wait for the backfill.
 type backfills struct {
 	session *Session
 	sent    *transcript
 	next    http.RoundTripper
 	loaded  func(table string, response []byte) // is called with the catalog's own response
 	warn    func(string)
+	began   time.Time // before DuckDB started
 	views   backfill.Views
 
 	mu        sync.Mutex
@@ -72,9 +70,7 @@ func (b *backfills) RoundTrip(r *http.Request) (*http.Response, error) {
 	if b.mayRead(r, table.Guarded()) {
 		b.warn(table.Explain(table.Guarded()...))
 	}
-	response.Body = io.NopCloser(bytes.NewReader(guarded))
-	response.ContentLength = int64(len(guarded))
-	response.Header.Set("Content-Length", strconv.Itoa(len(guarded)))
+	setBody(response, guarded)
 	return response, nil
 }
 
@@ -91,6 +87,14 @@ func (b *backfills) load(r *http.Request) (_ *http.Response, table *backfill.Tab
 	}
 	b.loaded(path.Base(r.URL.Path), body)
 
+	if b.readsOnlyThePresent() {
+		body, err = backfill.AsOf(body, b.began)
+		if err != nil {
+			return nil, nil, err
+		}
+		setBody(response, body)
+	}
+
 	table, err = backfill.Parse(body)
 	if err != nil {
 		return nil, nil, err
@@ -104,7 +108,7 @@ func (b *backfills) waitsFor(r *http.Request, table *backfill.Table) bool {
 	if b.mayRestart() && !b.views.Has(r.URL.Path) {
 		refused = table.Unreadable()
 	}
-	if !b.mayRead(r, refused) {
+	if !b.readsOnlyThePresent() || !b.mayRead(r, refused) {
 		return false
 	}
 
@@ -114,6 +118,12 @@ func (b *backfills) waitsFor(r *http.Request, table *backfill.Table) bool {
 		b.deadlines[r.URL.Path] = time.Now().Add(backfillPatience)
 	}
 	return time.Now().Before(b.deadlines[r.URL.Path])
+}
+
+// readsOnlyThePresent reports whether the statements are known, and may get a version that is newer than their transaction.
+func (b *backfills) readsOnlyThePresent() bool {
+	script, complete := b.sent.script()
+	return complete && !script.ReadsHistory()
 }
 
 // mayRead guesses whether the statements read one of some columns of a requested table.
@@ -128,7 +138,7 @@ func (b *backfills) mayRead(r *http.Request, columns []string) bool {
 // mayRestart reports whether a second run of DuckDB would give the same as the first, if that has just loaded a table.
 func (b *backfills) mayRestart() bool {
 	script, _ := b.sent.script()
-	return b.session.Query != "" && script.IsOneQuery() && !b.sent.matches(standardInput)
+	return b.session.Query != "" && script.IsOneQuery() && b.readsOnlyThePresent() && !b.sent.matches(standardInput)
 }
 
 // beginRun returns a context that ends with errNewView if DuckDB must be started again.

@@ -46,8 +46,8 @@ func startRelay(
 	hasKeys := func() bool { return keys.session.usesBucketItself(keys.sent) }
 	r.backfills = &backfills{
 		session: keys.session, sent: keys.sent, loaded: r.reportLoadedTable, warn: r.reportOnce,
-		deadlines: map[string]time.Time{},
-		next:      &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose},
+		began: time.Now(), deadlines: map[string]time.Time{},
+		next: &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose},
 	}
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests

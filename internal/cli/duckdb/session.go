@@ -85,7 +85,8 @@ func (s *Session) runOnce(ctx context.Context, relay *relay, sent *transcript, k
 		return 0, err
 	}
 
-	setup += relay.backfills.views.Statements(sqltext.CatalogAlias(s.copiedNamespace()), s.Namespace)
+	schemas := []string{s.Namespace, s.copiedNamespace()}
+	setup += relay.backfills.views.Statements(sqltext.CatalogAlias(s.copiedNamespace()), schemas)
 
 	initFile, err := s.quietInitFile()
 	if err != nil {

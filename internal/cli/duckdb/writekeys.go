@@ -148,10 +148,13 @@ func replaceConfig(response *http.Response, body []byte, properties map[string]s
 	}
 	fields["config"], _ = json.Marshal(properties) // A map of strings always encodes.
 	body, err := json.Marshal(fields)
+	setBody(response, body)
+	return err
+}
 
+func setBody(response *http.Response, body []byte) {
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	response.ContentLength = int64(len(body))
 	response.Header.Set("Content-Length", strconv.Itoa(len(body)))
 	response.Header.Del("ETag")
-	return err
 }

@@ -1,11 +1,6 @@
 package backfill
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"fmt"
-
 	"github.com/apache/iceberg-go"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -29,18 +24,10 @@ func (t *Table) guardedFields() (fields []iceberg.NestedField) {
 
 // GuardedResponse returns the catalog's response with guarded columns.
 func (t *Table) GuardedResponse() ([]byte, error) {
-	decoder := json.NewDecoder(bytes.NewReader(t.response))
-	decoder.UseNumber() // A float cannot hold the id of a snapshot.
-	var response map[string]any
-	if err := decoder.Decode(&response); err != nil {
-		return nil, fmt.Errorf("decode table: %w", err)
-	}
-
-	metadata, _ := response["metadata"].(map[string]any)
-	schemas, _ := metadata["schemas"].([]any)
-	if t.position >= len(schemas) {
-		return nil, errors.New("decode table: the current schema is missing")
-	}
-	schemas[t.position] = map[string]any{"type": "struct", "schema-id": t.schema.ID, "fields": t.guardedFields()}
-	return json.Marshal(response)
+	return editMetadata(t.response, func(metadata map[string]any) {
+		if schemas, _ := metadata["schemas"].([]any); t.position < len(schemas) {
+			schemas[t.position] = map[string]any{"type": "struct", "schema-id": t.schema.ID, "fields": t.guardedFields()}
+		}
+		delete(metadata, "metadata-log") // An older transaction would find a version without guards there.
+	})
 }

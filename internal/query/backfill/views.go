@@ -3,7 +3,6 @@ package backfill
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 
@@ -78,8 +77,9 @@ func (v *Views) ServeSource(w http.ResponseWriter, request *http.Request) bool {
 }
 
 // Statements returns one line that creates the views, and makes DuckDB find them before their tables. catalog is the name
-// of the attached catalog, and schema that of the tables which the query names without one.
-func (v *Views) Statements(catalog, schema string) string {
+// of the attached catalog. DuckDB then finds only the given schemas in it, and the first is that of the tables which the
+// query names without one.
+func (v *Views) Statements(catalog string, schemas []string) string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
@@ -89,13 +89,6 @@ func (v *Views) Statements(catalog, schema string) string {
 
 	var sql strings.Builder
 	sql.WriteString("ATTACH IF NOT EXISTS ':memory:' AS " + database + "; ")
-	schemas := []string{strings.ToLower(schema)}
-	for n := range v.tables {
-		if !slices.Contains(schemas, n.schema) {
-			schemas = append(schemas, n.schema)
-		}
-	}
-
 	var searched []string
 	for _, s := range schemas {
 		s = sqltext.Identifier(s)

@@ -23,23 +23,30 @@ var errBackfill = errors.New("a column awaits its backfill")
 
 // guardBackfill guards the columns of a loaded table that lack values, and gives the table a view. urlPath is that of
 // DuckDB's request.
-func (v *visit) guardBackfill(urlPath string, response *heldResponse) error {
+func (v *visit) guardBackfill(urlPath string, response *heldResponse) (err error) {
 	name, isTable := catalogrelay.TableOf(urlPath)
 	if !isTable || response.status != http.StatusOK || v.onlyLists(name) {
 		return nil
 	}
-	table, err := backfill.Parse(slices.Clone(response.Bytes()))
+
+	body := slices.Clone(response.Bytes())
+	if !v.readsHistory {
+		body, err = backfill.AsOf(body, v.began)
+		if err != nil {
+			return err
+		}
+		response.replace(body)
+	}
+
+	table, err := backfill.Parse(body)
 	if table == nil {
 		return err
 	}
-
 	guarded, err := table.GuardedResponse()
 	if err != nil {
 		return err
 	}
-	response.header.Del("Content-Length")
-	response.Reset()
-	response.Write(guarded)
+	response.replace(guarded)
 
 	if !v.views.Add(urlPath, table) { // The query passes the view by, for example with the name of the catalog.
 		v.guarded.Store(table)
@@ -64,7 +71,7 @@ func (x *execution) bindWithViews() ([]result.Column, error) {
 
 		x.visit.guarded.Store(nil)
 		namespace := x.settings.Namespace
-		views := x.visit.views.Statements(sqltext.CatalogAlias(namespace), x.job.schema(namespace))
+		views := x.visit.views.Statements(sqltext.CatalogAlias(namespace), x.job.schemas(namespace))
 		if _, err := x.session.exchange("ROLLBACK; "+views+"BEGIN;", maxAnswerBytes); err != nil {
 			return nil, err
 		}

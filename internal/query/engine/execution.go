@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/query/hints"
@@ -56,8 +57,10 @@ func (x *execution) checkAndRun(ctx context.Context) error {
 		return err
 	}
 
-	x.visit.outline = outline
 	x.visit.ctx, x.unpinned = x.settings.PinLive(ctx, outline.liveTables(x.isCopied))
+	x.visit.outline = outline
+	x.visit.readsHistory = x.statement.script.ReadsHistory()
+	x.visit.began = time.Now()
 	x.session.relay.current.Store(x.visit)
 	defer x.session.relay.current.Store(nil)
 	return x.inTransaction()

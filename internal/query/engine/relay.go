@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/backfill"
@@ -29,9 +30,12 @@ type visit struct {
 	tables hints.Tables
 	// aliases has the catalog's namespace for each other name that the query may use for it.
 	aliases map[string]string
-	outline *outline
-	views   backfill.Views
-	guarded atomic.Pointer[backfill.Table] // a table that the query reads without its view, or nil
+
+	outline      *outline
+	readsHistory bool      // see sqltext.Script.ReadsHistory
+	began        time.Time // before the query's transaction
+	views        backfill.Views
+	guarded      atomic.Pointer[backfill.Table] // a table that the query reads without its view, or nil
 
 	mu       sync.Mutex
 	warnings []string
@@ -115,6 +119,12 @@ type heldResponse struct {
 
 func (h *heldResponse) Header() http.Header    { return h.header }
 func (h *heldResponse) WriteHeader(status int) { h.status = status }
+
+func (h *heldResponse) replace(body []byte) {
+	h.header.Del("Content-Length")
+	h.Reset()
+	h.Write(body)
+}
 
 func (v *visit) noteCatalog(urlPath string, response *heldResponse) {
 	kind := Unavailable

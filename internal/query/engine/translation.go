@@ -3,6 +3,8 @@ package engine
 import (
 	"cmp"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -50,6 +52,12 @@ func (q *Query) schema(namespace string) string {
 		return namespace + endpoint.LiveSuffix
 	}
 	return q.Translation.Schema
+}
+
+// schemas returns all that the query may name, beginning with schema.
+func (q *Query) schemas(namespace string) []string {
+	others := slices.Sorted(maps.Keys(q.aliases(namespace)))
+	return slices.Concat([]string{q.schema(namespace)}, others, []string{namespace + endpoint.LiveSuffix, namespace})
 }
 
 // aliases returns the value for visit.aliases.

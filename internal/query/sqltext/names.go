@@ -30,6 +30,16 @@ func (s Script) Mentions(name string) bool {
 	return s.contains(func(tokens statement, i int) bool { return strings.EqualFold(tokens[i].text, name) })
 }
 
+// ReadsHistory reports whether a statement may depend on when a table's snapshots were made: through time travel, a
+// function such as iceberg_snapshots, or a transaction of its own.
+func (s Script) ReadsHistory() bool {
+	return s.contains(func(tokens statement, i int) bool {
+		t := tokens[i]
+		isCall := tokens.at(i + 1).is("(")
+		return (i == 0 && t.is("begin start")) || (isCall && (t.is("at") || strings.HasPrefix(strings.ToLower(t.text), "iceberg_")))
+	})
+}
+
 // NamesColumn reports whether a name occurs where it can mean a column, and not as a type, alias, function or keyword.
 func (s Script) NamesColumn(name string) bool {
 	return s.contains(func(tokens statement, i int) bool {

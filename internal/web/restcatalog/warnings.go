@@ -3,15 +3,12 @@ package restcatalog
 import (
 	"context"
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
-	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
@@ -49,28 +46,6 @@ func (c *Catalog) copiedMetadata(q *call, entry metadata.Table, s *tables.State)
 		return nil, err
 	}
 	return c.withWarnings(q, entry, s, nil, raw), nil
-}
-
-// withBackfill returns the metadata of a copied table, with notices.BackfillProperty if a column lacks values. A pending
-// column that no file has yet leaves the primary one as complete as it was.
-func (c *Catalog) withBackfill(q *call, entry metadata.Table, s *tables.State) ([]byte, error) {
-	columns := tables.TypedColumns(s.Metadata())
-	if len(columns) == 0 {
-		return s.Raw(), nil
-	}
-	files, err := c.tier().Table(entry).Files(q.r.Context(), s)
-	if err != nil {
-		return nil, err
-	}
-
-	_, incomplete := tables.LacksValues(files, s, typedcolumns.Format{RawValues: true}) // whatever the topic's format
-	hasBegun := slices.ContainsFunc(s.Columns(typedcolumns.Limits{}).Replacements(), func(r typedcolumns.Replacement) bool {
-		return files.Any(func(f *manifest.File) bool { return f.HasNewerColumn(r) })
-	})
-	if len(incomplete) == 0 && !hasBegun {
-		return s.Raw(), nil
-	}
-	return withProperties(s.Raw(), func(properties map[string]string) { notices.SetBackfill(properties, incomplete) })
 }
 
 // withWarnings extends notices.Property in a table's metadata. A failure costs the query only its warnings.

@@ -1,0 +1,34 @@
+package restcatalog
+
+import (
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+	"github.com/korvet-io/korvet/internal/metadata"
+)
+
+// withBackfill returns the metadata of a copied table, with notices.BackfillProperty if a column lacks values. A pending
+// column that no file has yet leaves the primary one as complete as it was.
+func (c *Catalog) withBackfill(q *call, entry metadata.Table, s *tables.State) ([]byte, error) {
+	columns := tables.TypedColumns(s.Metadata())
+	if len(columns) == 0 {
+		return s.Raw(), nil
+	}
+	files, err := c.tier().Table(entry).Files(q.r.Context(), s)
+	if err != nil {
+		return nil, err
+	}
+
+	_, incomplete := tables.LacksValues(files, s, typedcolumns.Format{RawValues: true}) // whatever the topic's format
+	hasBegun := slices.ContainsFunc(s.Columns(typedcolumns.Limits{}).Replacements(), func(r typedcolumns.Replacement) bool {
+		return files.Any(func(f *manifest.File) bool { return f.HasNewerColumn(r) })
+	})
+
+	if len(incomplete) == 0 && !hasBegun {
+		return s.Raw(), nil
+	}
+	return withProperties(s.Raw(), func(properties map[string]string) { notices.SetBackfill(properties, incomplete) })
+}

@@ -269,8 +269,8 @@ func TestFieldsBeyondTheLimitsAreTextOrCounted(t *testing.T) {
 	full.add(`{"a":{"b":1,"c":1,"d":1,"e":1,"f":1,"g":1}}`)
 	full.add(`{"z":{"b":{"c":1,"d":1,"e":1}}}`)
 	full.add(`{"a":{"h":{"i":1,"j":1,"k":1}}}`)
-	full.expect("a struct<b: long, c: long, d: long, e: long, f: long, g: long, h: map<string, string>>, z map<string, string>")
-	full.add(`{"a":` + object(7, `"spare%d":1`) + "}")
+	full.expect("a struct<b: long, c: long, d: long, e: long, f: long, g: long, h: map<string, long>>, z map<string, string>")
+	full.add(`{"a":` + objectOf(7, `"spare%d":1`) + "}")
 	if n := full.count(NoColumn); n != 1 {
 		t.Errorf("%d values have no column, want 1", n)
 	}

@@ -16,7 +16,7 @@ func newNarrowTable(t *testing.T) *modelTable {
 	return m
 }
 
-func object(n int, format string) string { return "{" + strings.Join(numbered(n, format), ",") + "}" }
+func objectOf(n int, format string) string { return "{" + strings.Join(numbered(n, format), ",") + "}" }
 
 func (m *modelTable) expectLeftovers(row int, want string) {
 	m.t.Helper()
@@ -32,7 +32,7 @@ func TestATopLevelFieldGetsAColumnWhenNestedOnesHaveUsedUpTheLimit(t *testing.T)
 		`"kim"`: `b="kim"`, `7`: "b=7", `{"by":{"id":7},"n":1,"ok":true}`: `b={"by":"{\"id\":7}","n":"1","ok":"true"}`,
 	} {
 		m := newNarrowTable(t)
-		m.add(`{"a":`+object(8, `"f%d":1`)+"}", `{"b":`+last+"}", `{"b":null}`)
+		m.add(`{"a":`+objectOf(8, `"f%d":1`)+"}", `{"b":`+last+"}", `{"b":null}`)
 		if got := m.row(1); got != want {
 			t.Errorf("the row is %s, want %s", got, want)
 		}
@@ -52,7 +52,7 @@ func TestARecordThatAsksForMoreThanItsBatchIsLearnedAlone(t *testing.T) {
 func TestValuesWithoutAColumnAreKeptByTheirPaths(t *testing.T) {
 	m := newNarrowTable(t)
 	m.add(`{"a":{"l":[{"n":1}],"m":{"1":{"n":1}}},"b":{"n":1}}`)
-	m.add(`{"b":` + object(12, `"f%d":1`) + "}")
+	m.add(`{"b":` + objectOf(12, `"f%d":1`) + "}")
 	if strings.Contains(m.columns(), MisfitsColumn) {
 		t.Fatalf("the table has the columns %s before it needs them", m.columns())
 	}
@@ -74,7 +74,7 @@ func TestTooManyLeftoversOfAFieldAreKeptAsOne(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := newNarrowTable(t)
 			m.add(`{"a":{"1":[{"n":1}]},"b":{"n":1}}`)
-			m.add(`{"b":` + object(13, `"f%d":1`) + "}")
+			m.add(`{"b":` + objectOf(13, `"f%d":1`) + "}")
 			m.add(`{"a":` + value + "}")
 			m.expectLeftovers(2, fmt.Sprintf(`{"a":%q}`, value))
 		})
@@ -131,7 +131,7 @@ func TestAFieldOfASchemaBelowAListOrAMapIsAddedWithABackfill(t *testing.T) {
 	}
 
 	for _, c := range []struct {
-		kind          schema.Type
+		kind          schema.Format
 		first, second string
 	}{
 		{schema.Avro, avroOf(`"type":"map","values"`, x), avroOf(`"type":"map","values"`, x+y)},
@@ -161,7 +161,7 @@ func TestReplacementsSayWhetherOldCellsConvert(t *testing.T) {
 		{first: `{"a":1}`, second: `{"a":1}`, declared: map[string]string{"a": "double"}},
 		{first: `{"a":1}`, second: `{"a":1,"A":2}`},
 		{first: `{"a":{"b":1}}`, second: `{"a":{"b":1,"B":2}}`},
-		{first: `{"a":{"b":1}}`, second: `{"a":` + object(600, `"f%d":1`) + "}"},
+		{first: `{"a":{"b":1}}`, second: `{"a":` + objectOf(600, `"f%d":1`) + "}"},
 	} {
 		m := newAutoTable(t)
 		m.add(c.first)

@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -119,8 +118,8 @@ func TestDecompressRefusesWhatConsumersCannotRead(t *testing.T) {
 		{"two lz4 frames", LZ4, append(bytes.Clone(raw), raw...)},
 		{"lz4 without its end", LZ4, raw[:len(raw)-4]},
 		{"lz4 with a byte after its end", LZ4, append(bytes.Clone(raw), 0)},
-		{"a repeated offset of s2", Snappy, s2.Encode(nil,
-			bytes.Repeat([]byte("0123456789abcde!fghij0123456789"), 50))},
+		// Four literal bytes, a copy of them, and a copy with the offset 0, which only s2 takes for the last offset.
+		{"a repeated offset of s2", Snappy, []byte{12, 0x0c, 'a', 'b', 'c', 'd', 0x01, 4, 0x01, 0}},
 		{"snappy that says it is huge", Snappy, []byte{0xff, 0xff, 0xff, 0xff, 0x0f, 0}},
 		{"xerial header only in part", Snappy, []byte(xerialMagic)},
 		{

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -138,6 +141,31 @@ func TestFormat8CanTakeOverAgainUntilTheFormatIsRaised(t *testing.T) {
 	if err == nil || !strings.Contains(out, "is newer than 8") {
 		t.Errorf("the release after korvet upgrade: error %v, output %s", err, out)
 	}
+}
+
+func TestFieldsThatFormat8LeftWithoutAColumnGetOne(t *testing.T) {
+	in, _ := startRelease(t, harness.Format8)
+	const topic = "hooks"
+	in.create(topic, "local.retention.ms=1 "+autoTable)
+
+	// Eight structs use up the release's limit on primitive fields.
+	members := []string{`"name":"x"`}
+	for i := range 127 {
+		members = append(members, fmt.Sprintf(`"f%d":1`, i))
+	}
+	var structs []string
+	for kind := range 8 {
+		structs = append(structs, fmt.Sprintf(`"kind%d":{%s}`, kind, strings.Join(members, ",")))
+	}
+	in.produce(topic, "", []byte(`{`+strings.Join(structs, ",")+`,"reviewer":"kim"}`))
+	awaitCold(t, kadm.NewClient(connect(t, in.broker.Addr)), 1, topic)
+	if slices.ContainsFunc(in.columns(topic), func(c datafile.Column) bool { return c.Name == "reviewer" }) {
+		t.Fatal("the release has given the field a column")
+	}
+
+	in.broker.Upgrade()
+	in.raiseFormat(8)
+	in.awaitRows(topic, "reviewer=kim", "reviewer")
 }
 
 func TestFormat8MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {

@@ -37,10 +37,10 @@ func (p *parcels) next() *kgo.Record {
 	}
 	if p.stage >= 1 {
 		to["zip"] = 1000 + i
-		item["box"] = object{"fragile": true}
 		row["refund"] = i
 	}
 	if p.stage >= 2 {
+		item["box"] = object{"fragile": true} // A new field in a list needs a backfill too.
 		to["floor"] = float64(i) + 0.5
 		item["grams"] = float64(i) + 0.25
 	}

@@ -138,7 +138,7 @@ func TestAQueryThatHasWaitedReadsTheBackfilledVersion(t *testing.T) {
 	defer queries.Wait()
 	queries.Go(func() { s.expectAnswer("SELECT max(n) FROM korvet.late", "260000") })
 	queries.Go(func() {
-		if got := w.askBroker("SELECT max(n) FROM korvet.late"); got != "[[260000]]" {
+		if got := w.askBroker("SELECT max(n) FROM korvet.late"); got != `[["260000"]]` {
 			t.Errorf("the broker gives %s", got)
 		}
 	})

@@ -104,6 +104,9 @@ func newEngine(t testing.TB, name string, s engineSettings) *engine {
 	command := slices.Concat(s.Launcher, []string{python, "-B", script, name, string(settings)})
 	e.cmd = exec.Command(command[0], command[1:]...)
 	e.cmd.Dir, e.cmd.Stderr, e.cmd.SysProcAttr = dir, stderr, harness.EndWithParent()
+	if name == "pyiceberg" { // The S3 server misreads the request that follows an upload with a streamed checksum.
+		e.cmd.Env = append(os.Environ(), "AWS_REQUEST_CHECKSUM_CALCULATION=when_required")
+	}
 	stdout, err := e.cmd.StdoutPipe()
 	if err == nil {
 		e.stdin, err = e.cmd.StdinPipe()

@@ -58,7 +58,7 @@ func TestUpgradeWaitsForOldProcesses(t *testing.T) {
 	if err := setLayout(t, b.Addr, "orders", "batch"); err != nil {
 		t.Fatal(err)
 	}
-	expect(current, "upgrade", "already 8", false) // in both servers
+	expect(current, "upgrade", "already 9", false) // in both servers
 	expect(old, worker, "format 9 is newer than 1", true)
 	job.Produce(t, 1e5)
 	b.Restart()

@@ -83,8 +83,6 @@ func openAt(s *hadoop.Session, name string, off, length int64) (*hdfs.FileReader
 		return nil, fs.ErrNotExist
 	case off < 0 || length > file.Stat().Size()-off:
 		return nil, hadoop.Final(ErrShort)
-	case hdfsStatus(file.Stat()).GetEcPolicy() != nil:
-		return nil, hadoop.ErrErasureCoded
 	}
 
 	_, err = file.Seek(off, io.SeekStart)

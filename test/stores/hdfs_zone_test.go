@@ -83,8 +83,11 @@ func TestHDFSKeyServerFaults(t *testing.T) {
 		_, err := openHDFS(t, c.root, objstore.HDFS{Timeout: time.Hour}).Read(ctx, c.root+"/file")
 		expectKind(t, err, context.Canceled)
 	})
-	t.Run("a key of 256 bits is refused with advice", func(t *testing.T) {
+	t.Run("a key of 256 bits works", func(t *testing.T) {
 		keys.isLong.Store(true)
-		expectText(t, fmt.Sprint(r.put(t, "/long", "content")), "use a zone whose key has 128 bits")
+		must(t, r.put(t, "/long", "content"))
+		got, err := r.store.Read(t.Context(), r.root+"/long")
+		must(t, err)
+		expectText(t, string(got), "content")
 	})
 }

@@ -22,8 +22,6 @@ var ErrNoneActive = errors.New("no active name node can be reached")
 // ErrErasureCoded means that a directory has a policy whose files the library can neither write nor read.
 var ErrErasureCoded = errors.New("the directory is erasure-coded: run hdfs ec -setPolicy -replicate -path on it")
 
-var errKeySize = errors.New("the key of the encryption zone is not supported: use a zone whose key has 128 bits")
-
 var errHangUp = errors.New("the name node closes the connection: if it uses Kerberos, " +
 	"Hadoop's settings need hadoop.security.authentication=kerberos")
 
@@ -67,8 +65,8 @@ func (s *Session) explain(err error) error {
 	if err == fs.ErrPermission {
 		return fmt.Errorf("%w for the HDFS user %s", err, s.User())
 	}
-	if err != nil && strings.Contains(err.Error(), "unexpected key size from KMS") {
-		return Final(errKeySize)
+	if errors.Is(err, hdfs.ErrErasureCoded) {
+		return ErrErasureCoded
 	}
 	remote, ok := err.(hdfs.Error)
 	if !ok {

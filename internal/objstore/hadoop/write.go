@@ -158,14 +158,6 @@ func (s *Session) writeOnce(name string, content *source, replicas int, blockSiz
 		return err
 	}
 
-	info, err := s.Stat(name)
-	if err != nil {
-		return err
-	}
-	if info.Sys().(*hdfs.FileStatus).GetEcPolicy() != nil {
-		return ErrErasureCoded
-	}
-
 	err = s.fill(w, io.MultiReader(bytes.NewReader(content.head), content), blockSize)
 	if err != nil {
 		_ = w.Abandon() // This stops the writer's goroutines, even if it fails.

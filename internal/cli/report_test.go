@@ -25,7 +25,7 @@ func TestABrokerReportsWhatItsSettingsShow(t *testing.T) {
 	s.expect("", "topics create trips --table json --config remote.storage.iceberg.target.lag.ms=1000", exitOK)
 	s.expect(`{"city":"Rome"}`, "produce trips", exitOK)
 
-	changing := regexp.MustCompile(`"(heartbeat_age_ms|used_bytes)": \d+|\d+s ago|[\d.]+ MiB`)
+	changing := regexp.MustCompile(`"(heartbeat_age_ms|used_bytes)": \d+|\d+s ago|[\d.]+ MB +`)
 	for line, want := range map[string]string{
 		"tables list": "live", "tables describe trips": "city", "cluster info --partitions": s.address,
 	} {

@@ -122,6 +122,9 @@ func TestAQueryThatHasWaitedReadsTheBackfilledVersion(t *testing.T) {
 	w.createTiered("late")
 	s.run(linesOf(largeRows, `{"n":%d}`), "produce", "late")
 	w.awaitEnd("late", largeRows)
+	earlier := must(w.loadStateOf("late"))(t).snapshot
+	s.run(`{"n":1}`, "produce", "late")
+	w.awaitEnd("late", largeRows+1)
 
 	// The rows have only raw values so far. The live table adds their column.
 	w.restartWith(withoutWorker)
@@ -133,6 +136,8 @@ func TestAQueryThatHasWaitedReadsTheBackfilledVersion(t *testing.T) {
 		}
 		return nil
 	})
+
+	w.expectEverywhere(s, fmt.Sprintf("SELECT count(*)::VARCHAR FROM korvet.late AT (VERSION => %d)", earlier), "260000")
 
 	var queries sync.WaitGroup
 	defer queries.Wait()

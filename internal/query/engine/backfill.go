@@ -48,7 +48,8 @@ func (v *visit) guardBackfill(urlPath string, response *heldResponse) (err error
 	}
 	response.replace(guarded)
 
-	if !v.views.Add(urlPath, table) { // The query passes the view by, for example with the name of the catalog.
+	// A view has no history. A table that is loaded although it has a view is named with its catalog.
+	if v.readsHistory || !v.views.Add(urlPath, table) {
 		v.guarded.Store(table)
 	}
 	return nil
@@ -80,12 +81,13 @@ func (x *execution) bindWithViews() ([]result.Column, error) {
 
 // backfillError returns the error for an exception that a column which awaits a backfill has caused, or nil.
 func (x *execution) backfillError(thrown *exception) *Error {
-	if x.visit.views.Len() == 0 || !backfill.IsRefusal(thrown.Message) {
+	guarded := x.visit.guarded.Load()
+	if (guarded == nil && x.visit.views.Len() == 0) || !backfill.IsRefusal(thrown.Message) {
 		return nil
 	}
 
 	message := thrown.Message
-	if guarded := x.visit.guarded.Load(); guarded != nil {
+	if guarded != nil {
 		message = guarded.Explain(guarded.Guarded()...)
 	}
 	return &Error{Kind: Unavailable, Message: message, Cause: errBackfill}

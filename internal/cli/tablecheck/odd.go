@@ -26,6 +26,7 @@ type oddValues struct {
 // fieldCount describes the values of a column or a nested field.
 type fieldCount struct {
 	held    int64
+	spelled autotype.Spellings
 	misfits map[typedcolumns.Cause]int64
 
 	example  *Conflict // the first odd value of the current input
@@ -110,6 +111,7 @@ func (t *Table) saveCounts() {
 	t.visitFields(func(_ *typedcolumns.Column, f *datafile.Column, path string) {
 		byID[f.ID] = t.odd.countOf(path)
 		byID[f.ID].held += tallied.CountsOf(f.ID).Held
+		byID[f.ID].spelled.Add(tallied.SpelledIn(f.ID))
 	})
 
 	for kind, n := range tallied.Counts {
@@ -127,6 +129,7 @@ func (t *Table) countsByID() *typedcolumns.Misfits {
 	t.visitFields(func(c *typedcolumns.Column, f *datafile.Column, path string) {
 		count := t.odd.countOf(path)
 		all.CountHeld(f.ID, count.held)
+		all.CountSpelled(f.ID, count.spelled)
 		if slices.Contains(t.existing, c.Name) {
 			all.CountHeld(f.ID, t.topic.Records)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
 func TestColumnsAndWarningsArePredicted(t *testing.T) {
@@ -88,7 +89,9 @@ func TestAnAutoTableIsPredicted(t *testing.T) {
 
 		var columns []string
 		for _, column := range table.Columns() {
-			columns = append(columns, column.Name+":"+column.Type)
+			if column.Name != typedcolumns.MisfitsColumn {
+				columns = append(columns, column.Name+":"+column.Type)
+			}
 		}
 		if strings.Join(columns, " ") != c.columns || !strings.Contains(messages, c.message) || (messages == "") != (c.message == "") {
 			t.Errorf("%.80s: got %s and %q, want %s and %q", c.values, columns, messages, c.columns, c.message)

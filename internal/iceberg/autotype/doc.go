@@ -8,7 +8,7 @@
 //     does not suit its place.
 //   - A [Sample] sums up some values. [Rules.Create] chooses a new column from it, and [Rules.Fit] adapts an existing
 //     one within its families: a struct gains fields, and a long becomes a double.
-//   - A value of another family is odd. It is null, and changes no type by itself. [Rules.Review] takes the counts of a
+//   - A value of another family is odd, unless it is only in quotes, as "20.00" among numbers. It is null, and changes no type by itself. [Rules.Review] takes the counts of a
 //     whole table. It turns a field into text if odd values are common, and back if they are rare. So the order in
 //     which records arrive does not matter, except between those two thresholds.
 //

@@ -176,7 +176,7 @@ type NumberKind uint8
 const (
 	AnyNumber   NumberKind = iota
 	WideInteger            // a double would round it
-	Fraction               // only a double holds it
+	Fraction               // it makes a column of integers a double
 )
 
 func (v *scalar) numberKind() NumberKind {
@@ -184,7 +184,7 @@ func (v *scalar) numberKind() NumberKind {
 	case v.family != Numbers:
 	case !v.isDouble:
 		return WideInteger
-	case v.fraction && !v.isLong:
+	case v.fraction:
 		return Fraction
 	}
 	return AnyNumber
@@ -198,15 +198,12 @@ func (v *scalar) needs() (n needs) {
 	if v.family == Numbers {
 		n |= needs64Bits
 	}
-	if v.fraction {
-		n |= prefersDouble
-	}
 
 	switch {
-	case v.family != Numbers || v.isLong:
+	case v.family != Numbers:
 	case v.fraction:
 		n |= needsDouble
-	default:
+	case !v.isLong:
 		n |= needsDigits
 	}
 	return n
@@ -216,11 +213,10 @@ func (v *scalar) needs() (n needs) {
 type needs uint8
 
 const (
-	needsClock    needs = 1 << iota // a time of day
-	needs64Bits                     // any number, since a schema's int or float might round it
-	needsDigits                     // an integer beyond a long
-	needsDouble                     // a fraction
-	prefersDouble                   // a number such as 2.0, which a long holds, but which fractions are likely to follow
+	needsClock  needs = 1 << iota // a time of day
+	needs64Bits                   // any number, since a schema's int or float might round it
+	needsDigits                   // an integer beyond a long
+	needsDouble                   // a number with a point or an exponent, even 2.0
 )
 
 // kindFor returns the kind that holds a column's values and meets the needs.

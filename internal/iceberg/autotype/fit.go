@@ -35,8 +35,9 @@ func rare(some, all int64) bool { return 100*some <= all || (some == 1 && all >=
 
 // Family returns the family of all but rare values, or else Texts.
 func (s *Shape) Family() Family {
-	most := Family(slices.Index(s.counts[:], slices.Max(s.counts[:])))
-	if all := s.total(); !rare(all-s.counts[most], all) {
+	counts := s.withQuoted()
+	most := Family(slices.Index(counts[:], slices.Max(counts[:])))
+	if all := s.total(); !rare(all-counts[most], all) {
 		return Texts
 	}
 	return most
@@ -73,11 +74,7 @@ func (r *Rules) typeOf(name string, s *Shape) datafile.Column {
 	}
 
 	c := family.narrowest(name)
-	n := s.needs
-	if n&prefersDouble != 0 {
-		n |= needsDouble
-	}
-	n.widen(&c)
+	s.needs.widen(&c)
 	return c
 }
 
@@ -146,5 +143,6 @@ func (r *Rules) fitMap(c datafile.Column, s *Shape) datafile.Column {
 func (s *Shape) onlyObjects() *Shape {
 	objects := *s
 	objects.counts = [Families]int64{Objects: s.counts[Objects]}
+	objects.quoted = [Families]int64{}
 	return &objects
 }

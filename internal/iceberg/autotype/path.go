@@ -37,10 +37,10 @@ func AppendName(dst, name []byte) []byte {
 	return strconv.AppendQuote(dst, string(name))
 }
 
-// Enclose adds a step to the paths of the values that have Outgrown their column.
+// Enclose adds a step to the paths of the values that a cell lacks.
 func Enclose(remarks []Remark, step Step) {
 	for i := range remarks {
-		if r := &remarks[i]; r.Problem == Outgrown {
+		if r := &remarks[i]; r.Problem.IsLoss() {
 			r.Path = append(r.Path, step)
 		}
 	}

@@ -1,6 +1,7 @@
 package autotype
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -12,7 +13,7 @@ import (
 // Problem says why a value does not suit its place in a column.
 type Problem uint8
 
-// The problems. Except with AsText, the cell lacks the value.
+// The problems. The cell lacks the value, except with AsText and Widens.
 const (
 	Outgrown Problem = iota // the column needs a field or a wider type, which Rules.Fit gives it within the limits
 	Odd                     // the value is of another family
@@ -20,7 +21,11 @@ const (
 	Invalid                 // no column holds the value, as with NaN
 	TooLarge                // the value's cells, including the null ones, exceed the arena's budget
 	AsText                  // text holds the value, although its family has a type of its own
+	Widens                  // an integer column holds a number such as 2.0, but would have been a double had that come first
 )
+
+// IsLoss reports whether the cell lacks a value that the record has.
+func (p Problem) IsLoss() bool { return p == Outgrown || p == Odd || p == Invalid || p == TooLarge }
 
 // Remark describes a value that does not suit its place.
 type Remark struct {
@@ -29,7 +34,7 @@ type Remark struct {
 	Number  NumberKind // likewise
 	Field   int        // the id of the column or the nested field
 	JSON    []byte
-	Path    Path // from the column to a value that has Outgrown it
+	Path    Path // from the column to the value, if it is a loss
 }
 
 // Plan is a column's type, prepared for reading. It is never modified.
@@ -56,29 +61,6 @@ func NewPlan(c *datafile.Column) *Plan {
 		p.general = decode.ColumnType(c)
 	}
 	return p
-}
-
-// Count adds a cell that is not null, and those nested in it, to the counts by field id. It omits blank text, which is no
-// reason for a field to stay text.
-func (p *Plan) Count(cell *datafile.Cell, held []int64) {
-	if p.column.Kind == datafile.String && isBlank(cell.Bytes) {
-		return
-	}
-
-	held[p.column.ID]++
-	if len(p.fields) > 0 {
-		p.countItems(cell.Items, held)
-	}
-}
-
-func (p *Plan) countItems(items []datafile.Cell, held []int64) {
-	for ; len(items) > 0; items = items[len(p.fields):] {
-		for i := range p.fields {
-			if items[i].Valid {
-				p.fields[i].Count(&items[i], held)
-			}
-		}
-	}
 }
 
 // hasOwnRule reports whether this package reads a column's values itself. Package decode reads decimals, and the types
@@ -118,11 +100,11 @@ func indexFields(fields []datafile.Column) (exact, folded map[string]int) {
 // Reader fills cells from JSON. It is not safe for concurrent use.
 type Reader struct {
 	Arena *decode.Arena
-	// Remarks are those of the last Read. Beyond MaxRemarks, it keeps only the first value that has Outgrown the column.
+	// Remarks are those of the last Read. Beyond MaxRemarks, it keeps only one for each problem and field.
 	Remarks []Remark
 
 	json      []byte
-	outgrown  bool
+	hasLoss   bool
 	respelled []member // a stack, since objects are nested
 	mayRepeat bool     // some object of the value may have a name twice
 	onlyLast  bool     // the objects are read without their superseded members
@@ -162,7 +144,7 @@ func (r *Reader) Read(p *Plan, raw []byte, cell *datafile.Cell) {
 // readWhole fills a cell from the whole value, and returns false if it exceeds the arena's budget or must be read again.
 func (r *Reader) readWhole(p *Plan, cell *datafile.Cell) bool {
 	r.Remarks = r.Remarks[:0]
-	r.outgrown = false
+	r.hasLoss = false
 	*cell = datafile.Cell{}
 	return r.Arena.Try(func() bool {
 		r.read(p, 0, cell)
@@ -182,11 +164,11 @@ func (r *Reader) remark(problem Problem, p *Plan, raw []byte) {
 }
 
 func (r *Reader) add(remark Remark) {
-	firstOutgrown := remark.Problem == Outgrown && !r.outgrown
-	if len(r.Remarks) < MaxRemarks || firstOutgrown {
+	r.hasLoss = r.hasLoss || remark.Problem.IsLoss()
+	isAlike := func(other Remark) bool { return other.Problem == remark.Problem && other.Field == remark.Field }
+	if len(r.Remarks) < MaxRemarks || !slices.ContainsFunc(r.Remarks[MaxRemarks:], isAlike) {
 		r.Remarks = append(r.Remarks, remark)
 	}
-	r.outgrown = r.outgrown || firstOutgrown
 }
 
 func (r *Reader) lose(problem Problem, p *Plan, raw []byte, cell *datafile.Cell) {
@@ -198,7 +180,7 @@ func (r *Reader) lose(problem Problem, p *Plan, raw []byte, cell *datafile.Cell)
 func (r *Reader) readNested(p *Plan, step Step, at int, cell *datafile.Cell) (end int) {
 	earlier := len(r.Remarks)
 	end = r.read(p, at, cell)
-	if r.outgrown {
+	if r.hasLoss {
 		Enclose(r.Remarks[earlier:], step)
 	}
 	return end
@@ -280,6 +262,13 @@ func (r *Reader) putGeneral(p *Plan, raw []byte, cell *datafile.Cell) {
 
 func (r *Reader) putScalar(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) {
 	c := p.column
+	if c.Kind != datafile.String && !v.invalid {
+		if spelled, ok := v.unquoted(); ok && spelled.family == familyOf(c.Kind) {
+			r.putRelated(p, &spelled, raw, cell)
+			return
+		}
+	}
+
 	switch {
 	case v.invalid:
 		r.lose(Invalid, p, raw, cell)
@@ -310,7 +299,14 @@ func (r *Reader) putText(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) {
 
 // putRelated fills a cell from a value of the column's family.
 func (r *Reader) putRelated(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) {
-	if n := v.needs(); n != 0 && n.widens(p.column) {
+	n := v.needs()
+	if v.isLong && n&needsDouble != 0 && p.column.Kind == datafile.Long {
+		// Files of version 0.8.0 have this cell, so it stays until the column is replaced.
+		*cell = datafile.Cell{Valid: true, Int: v.int}
+		r.remark(Widens, p, raw)
+		return
+	}
+	if n != 0 && n.widens(p.column) {
 		r.lose(Outgrown, p, raw, cell)
 		return
 	}

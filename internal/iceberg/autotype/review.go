@@ -27,6 +27,10 @@ func (c *Counts) Typed() (n int64) {
 	return n
 }
 
+// AreMixed reports whether a field's odd values are too many for its type. A few stray values, such as "free" among a
+// million prices, stay null and are counted, so that the column remains useful as a number.
+func (c *Counts) AreMixed() bool { return c.Odd > 0 && !rare(c.Odd, c.Held+c.Odd) }
+
 // AreAlike reports whether a text field should get the type of its Main family. Its odd values must be at most half as
 // common as those that turn a field into text. Without that hysteresis, a field near the threshold would change its type
 // back and forth, and each change rewrites the table. A single odd value has no half, so it counts as rare either way.
@@ -68,10 +72,8 @@ type review struct {
 }
 
 func (v review) field(c datafile.Column, depth int) datafile.Column {
-	// A few stray values, such as "free" among a million prices, stay null and are counted, so that the column remains
-	// useful as a number. If they are common, the nulls would hide real data, and the field becomes text.
 	n := v.counts(c.ID)
-	if n.Odd > 0 && !rare(n.Odd, n.Held+n.Odd) {
+	if n.AreMixed() {
 		v.Leaves += c.Leaves() - 1
 		return v.replace(c, text(""))
 	}

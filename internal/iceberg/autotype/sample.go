@@ -12,6 +12,7 @@ const maxShapes = 1 << 14
 // Shape sums up the values at one place of some records, such as the field address.city.
 type Shape struct {
 	counts [Families]int64
+	quoted [Families]int64 // those of the Texts that spell a value of another family
 	needs  needs
 	blank  bool // some value is text for a missing one; such values are not counted
 
@@ -114,6 +115,11 @@ func (s *Sample) add(shape *Shape, at, depth int) (end int) {
 		shape.counts[v.family]++
 		shape.needs |= v.needs()
 	}
+
+	if spelled, ok := v.unquoted(); ok {
+		shape.quoted[spelled.family]++
+		shape.needs |= spelled.needs()
+	}
 	return end
 }
 
@@ -186,6 +192,7 @@ func (s *Shape) member(name string) *Member {
 func (s *Shape) Merge(other *Shape) {
 	for f, count := range other.counts {
 		s.counts[f] += count
+		s.quoted[f] += other.quoted[f]
 	}
 	s.needs |= other.needs
 	s.blank = s.blank || other.blank

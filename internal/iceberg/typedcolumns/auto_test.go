@@ -142,7 +142,7 @@ func TestPlainNumbersWidenTheNarrowTypesOfASchema(t *testing.T) {
 func TestARareOddValueIsNullWhereverItComes(t *testing.T) {
 	for _, c := range []struct{ usual, odd, columns string }{
 		{`{"km":%d}`, `{"km":"far"}`, "km long"},
-		{`{"km":%d.5}`, `{"km":"12"}`, "km double"},
+		{`{"km":%d.5}`, `{"km":"012"}`, "km double"},
 		{`{"at":"2026-01-31T08:00:00.%03dZ"}`, `{"at":17}`, "at timestamptz"},
 		{`{"trip":{"km":%d}}`, `{"trip":{"km":true}}`, "trip struct<km: long>"},
 		{`{"trip":{"km":%d}}`, `{"trip":"cancelled"}`, "trip struct<km: long>"},
@@ -286,8 +286,8 @@ func TestAValueOfTooManyCellsCostsOnlyItsOwnColumn(t *testing.T) {
 	if got := slices.Sorted(maps.Values(rows[0])); !slices.Equal(got, []string{"1", "[1]"}) || len(rows[1]) != 1 {
 		t.Errorf("the first row has %.80s, and the second %d cells", got, len(rows[1]))
 	}
-	if n := m.count(NoColumn); n != 1 {
-		t.Errorf("%d values are counted as beyond the limits, want 1", n)
+	if n := m.count(Unconverted); n != 1 {
+		t.Errorf("%d values are counted as lost, want 1", n)
 	}
 	stored(t, m.set(), &m.registry, m.records[1])
 }
@@ -345,7 +345,7 @@ func TestDeclaredTypesWinInAnAutoTable(t *testing.T) {
 
 	m.declared = nil
 	m.add()
-	m.expect("price string, day date, at timestamp, user struct<id: string>, user_id long")
+	m.expect("price double, day date, at timestamp, user struct<id: string>, user_id long")
 }
 
 func TestADeclaredTimestampHasAZoneOnlyIfItsValuesHaveOne(t *testing.T) {

@@ -221,6 +221,10 @@ func (s *Set) Review(m *Misfits) bool {
 			s.adapt(adaptation{field: c.key(), column: reviewed, change: autotype.Replaced})
 		}
 	}
+
+	if s.version > before && m.leftoversBecomeText() {
+		s.retireLeftoversColumn()
+	}
 	return s.version > before
 }
 

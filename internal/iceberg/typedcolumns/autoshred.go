@@ -88,8 +88,10 @@ func (s *Shredder) putAuto(position int, raw []byte) {
 }
 
 var (
-	problemCauses = [...]Cause{autotype.Odd: Odd, autotype.Blank: Missing, autotype.Invalid: Unconverted}
-	textCauses    = [autotype.Families]Cause{
+	lossCauses = [...]Cause{
+		autotype.Outgrown: NoColumn, autotype.Odd: Odd, autotype.Invalid: Unconverted, autotype.TooLarge: Unconverted,
+	}
+	textCauses = [autotype.Families]Cause{
 		autotype.Booleans: BooleanAsText, autotype.Numbers: NumberAsText, autotype.LocalTimes: LocalTimeAsText,
 		autotype.ZonedTimes: ZonedTimeAsText, autotype.Objects: ObjectAsText, autotype.Arrays: ArrayAsText,
 	}
@@ -105,12 +107,12 @@ func (s *Shredder) noteRemarks(position int, raw []byte, remarks []autotype.Rema
 			s.note(numberCauses[r.Number], r.Field, r.JSON)
 		case r.Problem == autotype.AsText:
 			s.note(textCauses[r.Family], r.Field, r.JSON)
-		case r.Problem == autotype.Outgrown:
+		case r.Problem == autotype.Outgrown, r.Problem == autotype.Widens:
 			held, fixed = false, false
-		case r.Problem == autotype.TooLarge:
+		case r.Problem == autotype.Blank:
+			s.note(Missing, r.Field, r.JSON)
 			held = false
 		default:
-			s.note(problemCauses[r.Problem], r.Field, r.JSON)
 			held = false
 		}
 	}
@@ -124,9 +126,10 @@ func (s *Shredder) noteRemarks(position int, raw []byte, remarks []autotype.Rema
 // countHeld adds the last record's cells to the counts of an auto table's file.
 func (s *Shredder) countHeld(m *Misfits) {
 	m.CountHeld(s.lastID, 0)
+	m.CountSpelled(s.lastID, autotype.Spellings{})
 	for i, plan := range s.auto.plans {
 		if plan != nil && s.cells[i].Valid {
-			plan.Count(&s.cells[i], m.Held)
+			plan.Count(&s.cells[i], m.Held, m.Spelled)
 		}
 	}
 }
@@ -137,6 +140,22 @@ func (m *Misfits) CountHeld(id int, n int64) {
 		m.Held = append(m.Held, make([]int64, id+1-len(m.Held))...)
 	}
 	m.Held[id] += n
+}
+
+// CountSpelled adds cells of a text field that spell values of other families.
+func (m *Misfits) CountSpelled(id int, more autotype.Spellings) {
+	if id >= len(m.Spelled) {
+		m.Spelled = append(m.Spelled, make([]autotype.Spellings, id+1-len(m.Spelled))...)
+	}
+	m.Spelled[id].Add(more)
+}
+
+// SpelledIn returns the counts of CountSpelled.
+func (m *Misfits) SpelledIn(id int) (s autotype.Spellings) {
+	if id < len(m.Spelled) {
+		s = m.Spelled[id]
+	}
+	return s
 }
 
 // CountsOf returns the counts of a column of an auto table, or of a field nested in it.
@@ -151,5 +170,6 @@ func (m *Misfits) CountsOf(id int) (c autotype.Counts) {
 	c.WideIntegers = m.Counts[Misfit{IntegerAsText, id}]
 	c.Fractions = m.Counts[Misfit{FractionAsText, id}]
 	c.AsText[autotype.Numbers] += c.WideIntegers + c.Fractions
+	c.IncludeQuoted(m.SpelledIn(id))
 	return c
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
@@ -11,8 +12,8 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 )
 
-// A leftover is a value for which the table's limits allow no column. An auto table keeps its leftovers in one map, from
-// each value's path to its JSON. The table gets that column with its first leftover.
+// A leftover is a value that no cell has, because it does not fit its column or the table's limits allow it none. An auto
+// table keeps its leftovers in one map, from each value's path to its JSON. It gets that column with its first leftover.
 
 // MisfitsColumn is the name of that map.
 const MisfitsColumn = "_kafka_misfits"
@@ -32,7 +33,7 @@ type leftovers struct {
 	entries  []datafile.Cell
 }
 
-// HoldsLeftovers reports whether the column is the map of the values that have no column.
+// HoldsLeftovers reports whether the column is the map of the leftovers.
 func (c Column) HoldsLeftovers() bool { return c.Source == Leftovers }
 
 // addLeftoversColumn adds the map, unless the set has it. It does not count against the limit on columns.
@@ -49,50 +50,98 @@ func (s *Set) addLeftoversColumn() {
 	s.add(c)
 }
 
-// noteLeftover notes a value without a column. Its path begins at a position of s.leftovers.paths, and parent is the id
-// of the struct that lacks the field, or 0 for the table.
-func (s *Shredder) noteLeftover(parent, pathFrom int, raw []byte) {
-	l := &s.leftovers
-	l.found = true
-	if len(s.misfits) < maxMisfits+maxLeftovers {
-		s.misfits = append(s.misfits, MisfitValue{Misfit{NoColumn, parent}, raw, l.paths[pathFrom:]})
+// leftoversBecomeText reports whether there are leftovers, and a review gives each of them a cell in a text field.
+func (m *Misfits) leftoversBecomeText() (found bool) {
+	for kind := range m.Counts {
+		if !kind.Cause.IsLeftover() {
+			continue
+		}
+		if counts := m.CountsOf(kind.Column); kind.Cause != Odd || !counts.AreMixed() {
+			return false
+		}
+		found = true
+	}
+	return found
+}
+
+// retireLeftoversColumn removes the map with the backfill that empties it. The caller holds s.mu.
+func (s *Set) retireLeftoversColumn() {
+	if c := s.find(field{source: Leftovers}, Primary); c != nil {
+		delete(s.names, strings.ToLower(c.Name))
+		c.Name, c.Role = s.freeName(c.Name+"_retired"), Retired
 	}
 }
 
-// noteWholeField notes the value of a top-level field as a leftover.
-func (s *Shredder) noteWholeField(parent int, name, raw []byte) {
-	from := len(s.leftovers.paths)
-	s.leftovers.paths = autotype.AppendName(s.leftovers.paths, name)
-	s.noteLeftover(parent, from, raw)
+// noteLeftover notes a value whose path begins at a position of s.leftovers.paths. With NoColumn, the misfit's column is
+// the struct that lacks the field, or 0 for the table.
+func (s *Shredder) noteLeftover(kind Misfit, pathFrom int, raw []byte) {
+	l := &s.leftovers
+	l.found = true
+	if len(s.misfits) >= maxMisfits+maxLeftovers {
+		s.note(kind.Cause, kind.Column, raw)
+		return
+	}
+	s.misfits = append(s.misfits, MisfitValue{kind, raw, l.paths[pathFrom:]})
 }
 
-// noteNested notes the values that the remarks on a column's value find without a field. If they are too many to list,
-// it notes the whole value instead.
+// noteWholeField notes the value of a top-level field as a leftover.
+func (s *Shredder) noteWholeField(kind Misfit, name, raw []byte) {
+	from := len(s.leftovers.paths)
+	s.leftovers.paths = autotype.AppendName(s.leftovers.paths, name)
+	s.noteLeftover(kind, from, raw)
+}
+
+// noteLostField is noteWholeField for a field whose column lacks all or a part of its value.
+func (s *Shredder) noteLostField(cause Cause, c *Column, raw []byte) {
+	s.noteWholeField(Misfit{cause, c.ID}, []byte(cmp.Or(c.Field, c.Name)), raw)
+}
+
+// noteNested notes the losses among the remarks on a column's value. If they are too many for the map, the whole value
+// takes their place there.
 func (s *Shredder) noteNested(c *Column, remarks []autotype.Remark, whole func() []byte) {
 	l := &s.leftovers
-	name := []byte(cmp.Or(c.Field, c.Name))
 	noted, pathBytes := len(s.misfits), len(l.paths)
+	if len(remarks) < autotype.MaxRemarks && s.noteWithPaths(c, remarks) {
+		return
+	}
+
+	s.forgetMisfits(noted)
+	l.paths = l.paths[:pathBytes]
 	for _, r := range remarks {
-		if r.Problem != autotype.Outgrown && r.Problem != autotype.TooLarge {
+		switch {
+		case !r.Problem.IsLoss():
+		case len(s.misfits) == noted:
+			s.noteWholeField(Misfit{lossCauses[r.Problem], r.Field}, []byte(cmp.Or(c.Field, c.Name)), whole())
+		default:
+			s.note(lossCauses[r.Problem], r.Field, r.JSON)
+		}
+	}
+}
+
+// noteWithPaths notes each loss as a leftover. It returns false if their paths are too long.
+func (s *Shredder) noteWithPaths(c *Column, remarks []autotype.Remark) bool {
+	l := &s.leftovers
+	name := []byte(cmp.Or(c.Field, c.Name))
+	for _, r := range remarks {
+		if !r.Problem.IsLoss() {
 			continue
 		}
 
 		from := len(l.paths)
 		l.paths = r.Path.AppendTo(autotype.AppendName(l.paths, name))
-		if len(remarks) >= autotype.MaxRemarks || len(l.paths) > maxPathBytes {
-			s.misfits, l.paths = s.misfits[:noted], l.paths[:pathBytes]
-			s.noteWholeField(c.ID, name, whole())
-			return
+		if len(l.paths) > maxPathBytes {
+			return false
 		}
-		s.noteLeftover(r.Field, from, r.JSON)
+		s.noteLeftover(Misfit{lossCauses[r.Problem], r.Field}, from, r.JSON)
 	}
+	return true
 }
 
 // putLeftovers fills the map with the current record's leftovers. If the set should have that column and lacks it, the
 // set gets it, and fits is false.
 func (s *Shredder) putLeftovers() (fits bool) {
 	l := &s.leftovers
-	if !l.found || !slices.ContainsFunc(s.misfits, func(m MisfitValue) bool { return m.Cause == NoColumn }) {
+	if !l.found || !slices.ContainsFunc(s.misfits, func(m MisfitValue) bool { return m.Path != nil }) {
 		return true
 	}
 	if l.position != none {
@@ -113,7 +162,7 @@ func (s *Shredder) putLeftovers() (fits bool) {
 func (l *leftovers) cell(misfits []MisfitValue) datafile.Cell {
 	l.entries = l.entries[:0]
 	for _, m := range misfits {
-		if m.Cause != NoColumn {
+		if m.Path == nil {
 			continue
 		}
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
@@ -40,6 +41,11 @@ const (
 // AsText reports whether the cause is a number or a boolean in a text column.
 func (c Cause) AsText() bool { return c == IntegerAsText || c == FractionAsText || c == BooleanAsText }
 
+// IsLeftover reports whether an auto table keeps the values with this cause in MisfitsColumn.
+func (c Cause) IsLeftover() bool {
+	return c == NoColumn || c == LostNumber || c == Unconverted || c == Odd
+}
+
 // Misfit is a kind of value that does not fit its table.
 type Misfit struct {
 	Cause  Cause
@@ -50,7 +56,7 @@ type Misfit struct {
 type MisfitValue struct {
 	Misfit
 	JSON []byte // the value, if it is plain JSON; it aliases the record
-	Path []byte // where the record has a value without a column, as in items[2].price
+	Path []byte // of a leftover, as in items[2].price; nil for other values
 }
 
 // Misfits counts what does not fit in some records. The zero value is empty.
@@ -60,7 +66,9 @@ type Misfits struct {
 	KeyForms [2]uint32
 	// Held counts, by id, the values in each column and nested field that is Auto.
 	Held []int64
-	// LastField is the highest id in the columns of the records that have values without a column.
+	// Spelled counts, by id, those of them that are text and spell a number or a boolean.
+	Spelled []autotype.Spellings
+	// LastField is the highest id in the columns of the records that have leftovers.
 	LastField int
 }
 
@@ -82,6 +90,9 @@ func (m *Misfits) Add(other *Misfits) {
 	}
 	for id, n := range other.Held {
 		m.CountHeld(id, n)
+	}
+	for id, spellings := range other.Spelled {
+		m.CountSpelled(id, spellings)
 	}
 	m.LastField = max(m.LastField, other.LastField)
 }
@@ -125,10 +136,25 @@ func (s *Shredder) Lacking() int {
 // maxMisfits bounds the list of one record, which can repeat a field any number of times.
 const maxMisfits = 4096
 
+// note adds a misfit to the list. Beyond the limit, it adds only the first of each kind, so that none goes uncounted.
 func (s *Shredder) note(cause Cause, column int, raw []byte) {
-	if len(s.misfits) < maxMisfits {
-		s.misfits = append(s.misfits, MisfitValue{Misfit: Misfit{cause, column}, JSON: raw})
+	kind := Misfit{cause, column}
+	if len(s.misfits) >= maxMisfits {
+		if s.overflowed[kind] {
+			return
+		}
+		if s.overflowed == nil {
+			s.overflowed = map[Misfit]bool{}
+		}
+		s.overflowed[kind] = true
 	}
+	s.misfits = append(s.misfits, MisfitValue{Misfit: kind, JSON: raw})
+}
+
+// forgetMisfits shortens the list to its first n.
+func (s *Shredder) forgetMisfits(n int) {
+	s.misfits = s.misfits[:n]
+	s.overflowed = nil
 }
 
 // noteNull explains why a value of plain JSON has left its cell null.
@@ -142,9 +168,9 @@ func (s *Shredder) noteNull(c *Column, raw []byte) {
 	case m.missing() && !isNaN:
 		s.note(Missing, c.ID, raw)
 	case isNumeric(c.Kind) && jsonscan.IsNumber(m.unquoted().raw):
-		s.note(LostNumber, c.ID, raw)
+		s.noteLostField(LostNumber, c, raw)
 	default:
-		s.note(Unconverted, c.ID, raw)
+		s.noteLostField(Unconverted, c, raw)
 	}
 }
 
@@ -158,9 +184,9 @@ func (s *Shredder) noteLost(b *columnBinding, from *datafile.Cell, lost int) {
 	case from.Valid && b.from.Kind == datafile.String && !b.from.Numeric && decode.MeansMissing(from.Bytes):
 		s.note(Missing, c.ID, nil)
 	case from.Valid && isNumeric(c.Kind) && isNumeric(b.from.Kind):
-		s.note(LostNumber, c.ID, nil)
+		s.noteLostField(LostNumber, c, v.json(b.from, from))
 	default:
-		s.note(Unconverted, c.ID, nil)
+		s.noteLostField(Unconverted, c, v.json(b.from, from))
 	}
 }
 

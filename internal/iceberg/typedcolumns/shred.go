@@ -43,11 +43,12 @@ type Shredder struct {
 	carrier       *carrier // nil until a row without a value comes
 
 	// These describe the last record.
-	at      Position
-	unfit   int
-	reasons [sources]Reason
-	misfits []MisfitValue
-	keyForm uint32
+	at         Position
+	unfit      int
+	reasons    [sources]Reason
+	misfits    []MisfitValue
+	overflowed map[Misfit]bool // the kinds of the misfits beyond maxMisfits
+	keyForm    uint32
 }
 
 // writerType is a type together with its writer, which may be nil. Two messages of one schema can share a type.
@@ -190,7 +191,7 @@ func (s *Shredder) begin(size int) {
 	s.converter.reset(size)
 	s.unfit = 0
 	s.reasons = [sources]Reason{}
-	s.misfits = s.misfits[:0]
+	s.forgetMisfits(0)
 	s.keyForm = 0
 	s.leftovers.found = false
 	s.leftovers.paths = s.leftovers.paths[:0]
@@ -219,7 +220,7 @@ func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 		if counted {
 			s.unfit += n
 		} else {
-			s.misfits = s.misfits[:noted]
+			s.forgetMisfits(noted)
 		}
 	}
 
@@ -271,7 +272,7 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 
 		v.lost++
 		if adds {
-			s.noteWholeField(0, []byte(place.name), v.json(place.typ, cell))
+			s.noteWholeField(Misfit{Cause: NoColumn}, []byte(place.name), v.json(place.typ, cell))
 		}
 	}
 

@@ -94,7 +94,7 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 		return unfit, fits, valid
 	}
 	s.clear(source)
-	s.misfits = s.misfits[:misfits]
+	s.forgetMisfits(misfits)
 	return s.putMembers(source, object, adds, superseded)
 }
 
@@ -213,7 +213,7 @@ func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held
 	m.parse(raw)
 	if f == nil || len(f.all) == 0 {
 		if adds && m.holders != 0 {
-			s.noteWholeField(0, name, raw)
+			s.noteWholeField(Misfit{Cause: NoColumn}, name, raw)
 		}
 		return m.null(), m.holders == 0
 	}

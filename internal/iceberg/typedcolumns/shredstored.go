@@ -167,7 +167,7 @@ func (c *carrier) putJSON(carried *carriedColumn, raw []byte) {
 	noted := len(s.misfits)
 	held, fixed := s.putMember(&fieldColumns{all: []int{carried.position}, target: carried.position}, nil, raw, false)
 	if !carried.target {
-		s.misfits = s.misfits[:noted]
+		s.forgetMisfits(noted)
 		return
 	}
 	if held || fixed || s.set == nil {
@@ -198,7 +198,7 @@ func (c *carrier) convert(carried *carriedColumn, original int, from *datafile.C
 		s.set.overflow(column.key(), c.converter.overflowed, s.at)
 	}
 	if c.converter.lost > 0 && carried.target {
-		s.note(Unconverted, column.ID, nil)
+		s.noteLostField(Unconverted, column, c.stored.columns[original].jsonOf(from))
 	}
 }
 

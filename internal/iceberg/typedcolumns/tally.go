@@ -51,8 +51,11 @@ const (
 	// EntriesRevision is the first one whose files have every field below their columns' lists and maps, and that
 	// stores Misfits.LastField. It changed no cells.
 	EntriesRevision = 4
+	// ExactRevision is the first one that converts quoted values in an auto table, counts Misfits.Spelled, and keeps
+	// the values that do not fit in MisfitsColumn.
+	ExactRevision = 5
 	// Revision is that of new files.
-	Revision = EntriesRevision
+	Revision = ExactRevision
 )
 
 // Tally counts what the typed columns of one data file lack.
@@ -115,7 +118,7 @@ func (s *Shredder) Count(t *Tally) {
 	t.Misfits.AddKeyForm(s.keyForm)
 	for _, m := range s.misfits {
 		t.Misfits.Count(m.Misfit, 1)
-		if m.Cause == NoColumn {
+		if m.Cause.IsLeftover() {
 			t.Misfits.LastField = max(s.lastID, datafile.HeaderValueID)
 		}
 	}

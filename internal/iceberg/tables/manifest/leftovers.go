@@ -6,44 +6,62 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
-// A file's leftovers are its values that got no column. The table may get columns for them later, for example because
-// its limits were raised, and the file must then be filled again.
+// A file's leftovers are its values that no cell has. The table may get columns for them later, for example because its
+// limits were raised, and the file must then be filled again.
 
-// parentsOfLeftovers returns the ids of the structs that have lacked a field for one of the file's values. The id 0
-// stands for the table itself.
-func (f *File) parentsOfLeftovers() (ids []int) {
-	if f.Revision() >= typedcolumns.EntriesRevision && f.tally()[lastFieldID] == 0 { // saves the search
+// leftovers returns the kinds of the file's leftovers.
+func (f *File) leftovers() (kinds []typedcolumns.Misfit) {
+	if f.Revision() >= typedcolumns.ExactRevision && f.tally()[lastFieldID] == 0 { // saves the search
 		return nil
 	}
 
 	for id := range f.tally() {
-		code := id - misfitID
-		if code >= 0 && id < heldID && typedcolumns.Cause(code%idsPerColumn) == typedcolumns.NoColumn {
-			ids = append(ids, code/idsPerColumn)
+		if kind, isMisfit := misfitAt(id); isMisfit && kind.Cause.IsLeftover() {
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
+}
+
+// HasLeftovers reports whether the file's cells lack some of its values.
+func (f *File) HasLeftovers() bool { return len(f.leftovers()) > 0 }
+
+// MissedLeftovers returns the ids of the columns that may now hold leftovers of the file, and lack them.
+func (f *File) MissedLeftovers(columns []typedcolumns.Column) (ids []int) {
+	kinds := f.leftovers()
+	if len(kinds) == 0 {
+		return nil
+	}
+
+	for _, c := range columns {
+		mayHold := func(kind typedcolumns.Misfit) bool { return f.missedLeftover(&c, kind) }
+		if c.Role == typedcolumns.Primary && slices.ContainsFunc(kinds, mayHold) {
+			ids = append(ids, c.ID)
 		}
 	}
 	return ids
 }
 
-// HasLeftovers reports whether some of the file's values got no column.
-func (f *File) HasLeftovers() bool { return len(f.parentsOfLeftovers()) > 0 }
-
-// MissedLeftovers returns the ids of the columns that may now hold leftovers of the file, and lack them.
-func (f *File) MissedLeftovers(columns []typedcolumns.Column) (ids []int) {
-	parents := f.parentsOfLeftovers()
-	if len(parents) == 0 {
-		return nil
+func (f *File) missedLeftover(c *typedcolumns.Column, kind typedcolumns.Misfit) bool {
+	isOld := f.Revision() < typedcolumns.ExactRevision
+	switch {
+	case c.HoldsLeftovers():
+		return !f.Counts(c.ID) || (isOld && kind.Cause != typedcolumns.NoColumn)
+	case kind.Cause == typedcolumns.Odd: // It may only have been in quotes.
+		_, isInColumn := c.PathTo(kind.Column)
+		return isOld && isInColumn
+	case kind.Cause != typedcolumns.NoColumn:
+		return false
+	case kind.Column == 0:
+		return !f.Counts(c.ID)
 	}
-
 	// Up to version 0.8.0, a file does not say which nested fields it has, so they all count as newer.
-	lastField := int(f.tally()[lastFieldID])
-	for _, c := range columns {
-		hasNewerField := func(parent int) bool { return c.HasNewerField(parent, lastField) }
-		mayHoldAny := c.HoldsLeftovers() || slices.Contains(parents, 0)
-		isNewer := mayHoldAny && !f.Counts(c.ID)
-		if c.Role == typedcolumns.Primary && (isNewer || slices.ContainsFunc(parents, hasNewerField)) {
-			ids = append(ids, c.ID)
-		}
-	}
-	return ids
+	return c.HasNewerField(kind.Column, int(f.tally()[lastFieldID]))
+}
+
+// MayLackSpellings reports whether the file has text in one of some fields, and has not counted which of it is quoted
+// numbers or booleans.
+func (f *File) MayLackSpellings(fields []int) bool {
+	holds := func(id int) bool { return f.tally()[heldID+id] > 0 }
+	return f.Revision() < typedcolumns.ExactRevision && slices.ContainsFunc(fields, holds)
 }

@@ -3,6 +3,7 @@ package manifest
 import (
 	"maps"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
@@ -12,6 +13,7 @@ const (
 	lastFieldID  = tallyID + 950
 	misfitID     = tallyID + 1000 // + idsPerColumn × column id + cause
 	idsPerColumn = 16
+	spelledID    = tallyID + 90_000_000  // + idsPerColumn × column id + index; version 0.8.0 takes it for no column
 	heldID       = tallyID + 100_000_000 // + column id
 
 	// maxMisfitKinds bounds the counts of a file that name a column, because processes keep all tallies in memory. The
@@ -44,6 +46,13 @@ func encodeMisfits(tally map[int]int64, m *typedcolumns.Misfits) {
 			tally[heldID+id] = n
 		}
 	}
+	for id, spellings := range m.Spelled {
+		for i, n := range spellings {
+			if n > 0 {
+				tally[spelledID+idsPerColumn*id+i] = n
+			}
+		}
+	}
 }
 
 // addMisfits adds the misfits of a stored tally to sum. It skips the causes of later versions.
@@ -55,15 +64,27 @@ func addMisfits(sum *typedcolumns.Misfits, tally map[int]int64) {
 	sum.LastField = max(sum.LastField, int(tally[lastFieldID]))
 
 	for id, n := range tally {
-		code := id - misfitID
-		kind := typedcolumns.Misfit{Cause: typedcolumns.Cause(code % idsPerColumn), Column: code / idsPerColumn}
+		kind, isMisfit := misfitAt(id)
 		switch {
+		case isMisfit:
+			sum.Count(kind, n)
 		case id >= heldID:
 			sum.CountHeld(id-heldID, n)
-		case code >= 0 && kind.Cause < typedcolumns.Causes:
-			sum.Count(kind, n)
+		case id >= spelledID:
+			var spellings autotype.Spellings
+			if i := (id - spelledID) % idsPerColumn; i < len(spellings) {
+				spellings[i] = n
+			}
+			sum.CountSpelled((id-spelledID)/idsPerColumn, spellings)
 		}
 	}
+}
+
+// misfitAt returns the kind of misfit that a stored tally counts under an id, if any.
+func misfitAt(id int) (kind typedcolumns.Misfit, ok bool) {
+	code := id - misfitID
+	kind = typedcolumns.Misfit{Cause: typedcolumns.Cause(code % idsPerColumn), Column: code / idsPerColumn}
+	return kind, code >= 0 && id < spelledID && kind.Cause < typedcolumns.Causes
 }
 
 // withoutMisfits returns a copy of the rest of a stored tally.

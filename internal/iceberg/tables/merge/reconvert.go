@@ -20,7 +20,8 @@ type Reconversion struct {
 	columns     []typedcolumns.Column // files for which one of these was not widened
 	retired     []typedcolumns.Column // files that have one of these
 	inEntries   map[int][]int         // files that may lack one of these fields, which are below the lists and maps of a column
-	leftovers   bool                  // files with values that have no column, if the table has none for those yet
+	leftovers   bool                  // files with values that no cell has, if the table has no column for those yet
+	mixed       []int                 // files that have not counted the quoted values in one of these text fields
 	registered  map[schema.ID]bool    // files that missed one of these schemas
 }
 
@@ -61,8 +62,24 @@ func reconversionFor(
 	r.oldRevision = r.oldRevision || format.Decodes()
 	r.format = &format
 	r.leftovers = format.Leftovers && s.Auto() && !slices.ContainsFunc(r.columns, typedcolumns.Column.HoldsLeftovers)
+	r.mixed = mixedFields(files, s)
 	r.registered = registered(ctx, schemas, files.MissingSchemas())
 	return r
+}
+
+// mixedFields returns the ids of an auto table's text fields that have had numbers or booleans.
+func mixedFields(files *manifest.Files, s *tables.State) (ids []int) {
+	isOld := func(f *manifest.File) bool { return f.Own() && f.Revision() < typedcolumns.ExactRevision }
+	if !s.Auto() || !files.Any(isOld) {
+		return nil
+	}
+
+	for kind := range files.Misfits().Counts {
+		if kind.Cause.AsText() || kind.Cause == typedcolumns.NumberAsText {
+			ids = append(ids, kind.Column)
+		}
+	}
+	return ids
 }
 
 // Needs reports whether a file is selected.
@@ -73,6 +90,9 @@ func (r *Reconversion) Needs(f *manifest.File) bool {
 	oldRevision := r.oldRevision && f.Revision() < typedcolumns.SchemaRevision
 	hasRetired := slices.ContainsFunc(r.retired, func(c typedcolumns.Column) bool { return f.Counts(c.ID) })
 	if oldRevision || hasRetired || len(f.MissedChanges(r.columns)) > 0 || (r.leftovers && f.HasLeftovers()) {
+		return true
+	}
+	if f.MayLackSpellings(r.mixed) {
 		return true
 	}
 	for column, fields := range r.inEntries {

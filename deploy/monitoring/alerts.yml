@@ -194,6 +194,15 @@ groups:
           description: Check its consumers, and look for an open transaction.
           runbook: korvet docs runbooks/KorvetGroupStalled
           runbook_url: http://localhost:8080/docs/runbooks/KorvetGroupStalled
+      - alert: KorvetTableMisfits
+        expr: korvet_storage_remote_open_misfits > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Values do not fit the table of {{ $labels.topic }}, so some queries fail."
+          description: Run korvet tables describe, which gives the choices.
+          runbook: korvet docs runbooks/KorvetTableMisfits
+          runbook_url: http://localhost:8080/docs/runbooks/KorvetTableMisfits
       - alert: KorvetClockSkew
         expr: abs(korvet_redis_clock_skew_seconds) > 30
         for: 5m

@@ -19,6 +19,16 @@ tests:
           - {labels: '{alertname="KorvetNoWorker"}', value: 1}
           - {labels: '{alertname="KorvetGroupStalled"}', value: 1}
           - {labels: '{alertname="KorvetTopicsWithoutWorker"}', value: 1}
+  - name: a table gets an odd value, and someone declares its column's type
+    interval: 1m
+    input_series:
+      - {series: 'korvet_storage_remote_open_misfits{topic="orders"}', values: 0x4 1x9 0x10}
+    promql_expr_test:
+      - expr: count by (topic) (ALERTS{alertstate="firing",alertname="KorvetTableMisfits"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{topic="orders"}', value: 1}
+      - {expr: 'ALERTS{alertname="KorvetTableMisfits"}', eval_time: 17m, exp_samples: []}
   - name: a replicated cluster loses one machine, then its primary, and continues after a possible loss
     interval: 1m
     input_series:

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/config"
@@ -31,6 +32,9 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 		CommitTimeout: r.Catalog.CommitTimeout,
 		Vended:        vended(r), Committed: h.tableChanged, Access: h.access, Live: h.liveTables, Audit: h.audit,
 		Revalidate: func(ctx context.Context) { h.current().store.Tables.Revalidate(ctx) },
+		Topic: func(ctx context.Context, id uuid.UUID) (*metadata.Topic, error) {
+			return h.current().store.Topics.TopicByID(ctx, id)
+		},
 	}
 	if needsCatalogGuard(&h.cfg) {
 		h.catalogGuard = &catalogGuard{namespace: h.cfg.Namespace, log: h.log.With(componentKey, "catalog")}

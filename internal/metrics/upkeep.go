@@ -10,6 +10,7 @@ import (
 type Upkeep struct {
 	snapshots, files, deletes, bytes *prometheus.GaugeVec
 	live, dead, tombstones, dirty    *prometheus.GaugeVec
+	misfits                          *prometheus.GaugeVec
 	indexBytes                       atomic.Pointer[func() int64]
 	done, failures                   *prometheus.CounterVec
 	maxTopics                        int
@@ -24,6 +25,9 @@ func newUpkeep(r *registry, maxTopics int) *Upkeep {
 		deletes: r.gauge("korvet_storage_remote_delete_files", "Position delete files in a topic's table.", "topic"),
 		bytes: r.gauge("korvet_storage_remote_bytes",
 			"Size of the data files in a topic's table. Reported by the topic's storage worker.", "topic"),
+		misfits: r.gauge("korvet_storage_remote_open_misfits",
+			"Kinds of values in a topic's table that do not fit their columns, and for which korvet's SQL refuses queries "+
+				"until someone makes a choice.", "topic"),
 		live: r.gauge("korvet_storage_remote_live_keys",
 			"Rows that queries see in a compacted topic's table: one per key, once no offsets are dirty.", "topic"),
 		dead: r.gauge("korvet_storage_remote_dead_rows",
@@ -61,7 +65,7 @@ func newUpkeep(r *registry, maxTopics int) *Upkeep {
 
 func (u *Upkeep) reset() {
 	for _, g := range []*prometheus.GaugeVec{
-		u.snapshots, u.files, u.deletes, u.bytes, u.live, u.dead, u.tombstones, u.dirty,
+		u.snapshots, u.files, u.deletes, u.bytes, u.live, u.dead, u.tombstones, u.dirty, u.misfits,
 	} {
 		g.Reset()
 	}
@@ -75,6 +79,9 @@ func (u *Upkeep) TablesKept(snapshots, files, deletes, bytes map[string]int64) {
 	setByTopic(u.deletes, deletes, u.maxTopics)
 	setByTopic(u.bytes, bytes, u.maxTopics)
 }
+
+// MisfitsOpen records how many kinds of misfits make korvet's SQL refuse queries of each topic's table.
+func (u *Upkeep) MisfitsOpen(kinds map[string]int64) { setByTopic(u.misfits, kinds, u.maxTopics) }
 
 // KeysKept records the live keys, dead rows, tombstones and dirty offsets of each compacted topic's table.
 func (u *Upkeep) KeysKept(live, dead, tombstones, dirty map[string]int64) {

@@ -137,6 +137,7 @@ func (d *counters) ValuesUnfit(string, int64)                          {}
 func (d *counters) CopyFailed(string)                                  {}
 func (d *counters) CopyLag(map[string]int64, map[string]time.Duration) {}
 func (d *counters) CopyLagOffsets(map[string]int64)                    {}
+func (d *counters) MisfitsOpen(map[string]int64)                       {}
 func (d *counters) TablesKept(_, _, _, _ map[string]int64)             {}
 func (d *counters) UpkeepFailed(string)                                {}
 func (d *counters) UpkeepDone(operation string, n int) {

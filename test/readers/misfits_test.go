@@ -68,7 +68,8 @@ func TestOneOddRecordIsReportedAndCanBeUndone(t *testing.T) {
 
 func oddRecords(t *testing.T, b *harness.Broker, args []string, settle func()) {
 	s := newShell(t, b)
-	s.run("", "topics", "create", "trips", "--partitions", "2", "--table", "json", "-c", "remote.storage.iceberg.columns=day:date")
+	s.run("", "topics", "create", "trips", "--partitions", "2", "--table", "json", "-c", "remote.storage.iceberg.columns=day:date",
+		"-c", "remote.storage.iceberg.accepted.misfits=not_json")
 	send := func(values ...string) {
 		s.run(strings.Join(values, "\n"), "produce", "trips", "--partition", "1")
 		settle()

@@ -76,6 +76,13 @@ func (a *asker) post(query string) (value, said string) {
 	return fmt.Sprint(answer.Rows[0][0]), strings.Join(answer.Warnings, "\n")
 }
 
+// inDuckDB is post for korvet sql.
+func (a *asker) inDuckDB(query string) (value, said string) {
+	out, said, _ := a.try("", "sql", "--csv", query)
+	_, value, _ = strings.Cut(strings.TrimSpace(out), "\n")
+	return value, said
+}
+
 // answer is a query in which @ stands before each table, its value, and a part of its warning. Without that part, the
 // query must get no warning.
 type answer struct{ query, value, warning string }
@@ -91,8 +98,7 @@ func (a *asker) expect(namespace string, answers ...answer) {
 			}
 		}
 
-		out, said, _ := a.try("", "sql", "--csv", query)
-		_, value, _ := strings.Cut(strings.TrimSpace(out), "\n")
+		value, said := a.inDuckDB(query)
 		check("korvet sql", value, said)
 
 		value, said = a.post(query)
@@ -130,10 +136,10 @@ func TestMisleadingAnswersFromJSONComeWithTheirCure(t *testing.T) {
 		answer{"SELECT sum(amount) FROM @payments", "1", "write coalesce(Amount, amount_2)"},
 		answer{"SELECT sum(coalesce(Amount, amount_2) * n) FROM @payments", "11", ""},
 
-		answer{"SELECT sum(n) FROM @clicks", "1", "korvet tables misfits clicks --reason not_json"},
+		answer{"SELECT sum(n) FROM @clicks", "", "korvet tables misfits clicks --reason not_json"},
 		answer{"SELECT count(*) FROM @clicks", "2", ""},
 
-		answer{"SELECT count(value->>'item') FROM @orders", "0", "write decode(value)"},
+		answer{"SELECT count(value->>'item') FROM @orders", "", "write decode(value)"},
 		answer{"SELECT decode(value)->>'item' FROM @orders", "lamp", ""},
 	)
 
@@ -148,15 +154,11 @@ func TestMisleadingAnswersFromJSONComeWithTheirCure(t *testing.T) {
 func TestAnAutoTableIsNotToldToConvert(t *testing.T) {
 	t.Parallel()
 	a := newAsker(t)
-	a.create("sales", "auto", `{"Amount":1,"amount":10,"buyer":{"seen":"2026-03-01T20:00:00Z"},"sold":"2026-03-01T09:30:00Z"}`)
+	a.create("sales", "auto", `{"buyer":{"seen":"2026-03-01T20:00:00Z"},"sold":"2026-03-01T09:30:00Z"}`)
 
-	_, said := a.post("SELECT sum(amount) FROM sales")
-	if !strings.HasSuffix(said, "write coalesce(Amount, amount_2)") {
-		t.Errorf("for twins: %s", said)
-	}
 	a.expect("", answer{"SELECT count(*) FROM sales WHERE sold > '2026-03-01 18:00:00'", "0", ""})
 
-	_, said, _ = a.with("TZ=Asia/Shanghai").try("", "sql", "SELECT s.buyer.seen::DATE FROM sales s")
+	_, said, _ := a.with("TZ=Asia/Shanghai").try("", "sql", "SELECT s.buyer.seen::DATE FROM sales s")
 	if !strings.Contains(said, "Asia/Shanghai") {
 		t.Errorf("for a nested time: %s", said)
 	}

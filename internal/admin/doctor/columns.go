@@ -45,7 +45,7 @@ func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []F
 		findings = append(findings, movedKeyFindings(topic, t)...)
 		findings = append(findings, wrongResultFindings(topic, t)...)
 		if topic.Config.RemoteTypedColumns {
-			findings = append(findings, unfilledFindings(t)...)
+			findings = append(findings, unfilledFindings(topic, t)...)
 		}
 	}
 	if len(findings) == 0 && typed {
@@ -58,13 +58,15 @@ func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []F
 	return findings
 }
 
-func unfilledFindings(t *inspect.Table) (findings []Finding) {
+func unfilledFindings(topic *metadata.Topic, t *inspect.Table) (findings []Finding) {
 	check := Check{Area: "columns", Subject: t.Topic}
 	if t.Problem != "" {
 		return []Finding{check.Warn("cannot check whether records got columns: "+t.Problem, storeFirst)}
 	}
-	for _, u := range t.Unfilled() {
-		findings = append(findings, check.Warn(u.Message, u.Fix))
+	for _, u := range t.Unfilled(topic) {
+		if isAccepted := len(u.Choices) == 0; !isAccepted {
+			findings = append(findings, check.Warn(u.Message, u.Cure()))
+		}
 	}
 	return findings
 }
@@ -72,9 +74,9 @@ func unfilledFindings(t *inspect.Table) (findings []Finding) {
 // wrongResultFindings reports why queries of a table can give other results than its owner expects.
 func wrongResultFindings(topic *metadata.Topic, t *inspect.Table) (findings []Finding) {
 	check := Check{Area: "columns", Subject: topic.Name}
-	for _, n := range t.Notices() {
+	for _, n := range t.Notices(topic) {
 		if n.Warning {
-			findings = append(findings, check.Warn(n.Summary(), n.Fix))
+			findings = append(findings, check.Warn(n.Summary(), n.Cure()))
 		}
 	}
 

@@ -28,15 +28,16 @@ func (s *Session) showsText() bool {
 	return s.Format == Spreadsheet || (s.Format == "" && s.OutIsTerminal)
 }
 
+const textStart, textEnd = "SELECT korvet_text(COLUMNS(*)) FROM (\n", "\n/* end of the query */ )"
+
 // withTextResults applies korvet_text to the results of a script's queries. The additions have their own lines, because
 // DuckDB quotes the line that has an error.
 func (s *Session) withTextResults(source string) string {
-	const before, after = "SELECT korvet_text(COLUMNS(*)) FROM (\n", "\n/* end of the query */ )"
 	script := sqltext.Read(source)
 
 	// What COPY writes would overtake other results, which wait in the shell's buffer.
 	if s.Format == Spreadsheet && script.PrintsOnlyQueries() {
-		return script.WrapQueries(copyStart+before, after+copyEnd)
+		return script.WrapQueries(copyStart+textStart, textEnd+copyEnd)
 	}
-	return script.WrapQueries(before, after)
+	return script.WrapQueries(textStart, textEnd)
 }

@@ -2,6 +2,7 @@ package duckdb
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"log"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/catalogrelay"
+	"github.com/korvet-io/korvet/internal/query/flaws"
 	"github.com/korvet-io/korvet/internal/query/hints"
 )
 
@@ -23,6 +25,7 @@ type relay struct {
 	warn      func(string)
 	explain   func(table string) string
 	tables    *hints.Tables
+	judge     *judge
 	backfills *backfills
 	used      atomic.Bool // DuckDB has sent a request to the catalog
 
@@ -36,6 +39,7 @@ type relay struct {
 // explain says about a missing table and tables says about a loaded one.
 func startRelay(
 	c *Catalog, warn func(string), explain func(table string) string, tables *hints.Tables, keys *writeKeys,
+	queries *queryLog,
 ) (*relay, error) {
 	port, err := catalogrelay.Listen()
 	if err != nil {
@@ -44,10 +48,13 @@ func startRelay(
 	r := &relay{Port: port, warn: warn, explain: explain, tables: tables, explained: map[string]bool{}, shown: map[string]bool{}}
 
 	hasKeys := func() bool { return keys.session.usesBucketItself(keys.sent) }
+	r.judge = &judge{
+		session: keys.session, sent: keys.sent, log: queries, warn: r.reportOnce,
+		next: &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose},
+	}
 	r.backfills = &backfills{
 		session: keys.session, sent: keys.sent, loaded: r.reportLoadedTable, warn: r.reportOnce,
-		began: time.Now(), deadlines: map[string]time.Time{},
-		next: &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose},
+		began: time.Now(), deadlines: map[string]time.Time{}, next: r.judge,
 	}
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
@@ -84,6 +91,11 @@ func (r *relay) catalogProxy(c *Catalog, errorLog *log.Logger) http.Handler {
 			return r.reportCause(response)
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			if refusal, isRefused := errors.AsType[*flaws.Refusal](err); isRefused {
+				r.reportLines(refusal.Lines)
+				writeError(w, http.StatusBadRequest, "BadRequestException", "the query would give a wrong answer: see above")
+				return
+			}
 			writeError(w, http.StatusBadGateway, "ServiceUnavailableException", "korvet sql: "+err.Error())
 		},
 	}
@@ -167,6 +179,15 @@ func (r *relay) report(cause string) {
 		r.warn(cause)
 	}
 	r.warned = cause
+}
+
+// reportLines shows why a statement is refused.
+func (r *relay) reportLines(lines []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, line := range lines {
+		r.warn(line)
+	}
 }
 
 // reportOnce shows a warning unless it has been shown before.

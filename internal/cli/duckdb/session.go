@@ -58,11 +58,21 @@ type Session struct {
 }
 
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
-func (s *Session) Run() (status int, _ error) {
+func (s *Session) Run() (status int, err error) {
 	sent := &transcript{text: []byte(s.Query), partial: s.Prompts()}
 	keys := &writeKeys{session: s, sent: sent}
 	tables := &hints.Tables{Namespace: s.copiedNamespace(), Script: sent.script, ZoneNote: s.zoneNote}
-	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, tables, keys)
+
+	var log *queryLog
+	if script, _ := sent.script(); len(script.Statements()) != 1 {
+		log, err = newQueryLog()
+		if err != nil {
+			return 0, err
+		}
+		defer log.file.Close()
+	}
+
+	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, tables, keys, log)
 	if err != nil {
 		return 0, err
 	}
@@ -98,6 +108,10 @@ func (s *Session) runOnce(ctx context.Context, relay *relay, sent *transcript, k
 		defer initFile.Close()
 		cmd.ExtraFiles = append(cmd.ExtraFiles, initFile)
 		cmd.Args = append(cmd.Args, quietStart()...)
+	}
+	if log := relay.judge.log; log != nil {
+		cmd.ExtraFiles = append(cmd.ExtraFiles, log.file)
+		setup += log.setting(len(cmd.ExtraFiles))
 	}
 	cmd.Args = append(cmd.Args, s.arguments(proxyLogin+setup)...)
 	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.Token}) // A variable's last value counts.

@@ -166,7 +166,7 @@ func (t *Table) noteFilled(cells []datafile.Cell) {
 		}
 		c := &t.columns[i]
 		isInSchema := c.FromSchema() && t.topic.Encoders.Value != nil
-		if !cells[i].Valid && !isInSchema {
+		if c.HoldsLeftovers() || (!cells[i].Valid && !isInSchema) {
 			continue
 		}
 

@@ -145,10 +145,10 @@ func printNotes(w io.Writer, d *inspect.Description) {
 			"korvet sql 'DESCRIBE \"%s\"'\n", d.Name)
 	}
 	for _, u := range d.Unfilled {
-		fmt.Fprintf(w, "\n%s\n  fix: %s\n", u.Message, u.Fix)
+		fmt.Fprintf(w, "\n%s\n  fix: %s\n", u.Message, u.Cure())
 	}
 	for _, n := range d.Notices {
-		fmt.Fprintf(w, "\n%s\n  fix: %s\n", escape.Line(n.Summary()), escape.Line(n.Fix))
+		fmt.Fprintf(w, "\n%s\n  fix: %s\n", escape.Line(n.Summary()), escape.Line(n.Cure()))
 	}
 	for _, h := range d.Hints {
 		fmt.Fprintf(w, "\n%s\n  fix: %s\n", escape.Line(h.Message), escape.Line(h.Fix))

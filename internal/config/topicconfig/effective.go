@@ -62,6 +62,7 @@ type Effective struct {
 	unwrapChosen       bool    // the topic or the server names a value for unwrap, even if it is none
 	schema             *Schema // knows the storage format, which can rise while these settings are cached
 	remoteColumns      string  // see DeclaredColumns
+	acceptedMisfits    string  // see AcceptedMisfits
 	RemoteClusterBy    string  // the column that merges split files by, if any
 	RemoteCopyLagBytes int64
 	RemoteTargetLagMs  int64 // how long a record may take to reach the table
@@ -123,6 +124,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 		RemoteCopyLagBytes:          num(remoteCopyLagBytes),
 		RemoteTargetLagMs:           num(targetLagMs),
 		remoteColumns:               text(remoteColumns),
+		acceptedMisfits:             text(AcceptedMisfits),
 	}
 	if _, marked := own[storageDictionary]; !marked { // without this setting, values are stored uncompressed
 		e.StorageCompression = "none"

@@ -150,6 +150,9 @@ func table() []Setting {
 		{Name: remoteStorageEnable, Type: Boolean, Default: "false", AtCreation: true, Effect: Active,
 			Doc: "Copies sealed segments to the [remote tier](../guides/tiered-storage.md), which the broker must have. A pattern's " +
 				"`remote-storage-enabled` sets it at creation. An unsegmented topic gets the default segments."},
+		{Name: AcceptedMisfits, Type: List, Default: "", Product: true, Effect: Active, check: checkAcceptedMisfits,
+			Doc: "The [misfits](column-types.md#misfits) that queries may compute without, as in `not_json,problem:odd`. " +
+				"Each entry is a reason, or a field and a reason."},
 		{Name: clusterBy, Type: String, Default: "", Product: true, Effect: Active, check: checkClusterBy,
 			Doc: "The column by which merges [split the table's files](../guides/table-maintenance.md#clustering)."},
 		{Name: ColumnPrefixName, Type: String, Product: true, AtCreation: true, Effect: Active, check: CheckColumnPrefix,

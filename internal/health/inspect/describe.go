@@ -51,8 +51,8 @@ func (s *Source) Describe(ctx context.Context, name string) ([]Description, erro
 
 func (t *Table) describe() Description {
 	d := Description{Table: t, History: []Snapshot{}, Data: t.DataFiles(), Columns: t.Columns(),
-		Backfill: t.Backfill(), Unfilled: t.Unfilled(), Hints: t.Hints(), Clustering: t.Clustering(),
-		Notices: t.Notices()}
+		Backfill: t.Backfill(), Unfilled: t.Unfilled(t.topic), Hints: t.Hints(), Clustering: t.Clustering(),
+		Notices: t.Notices(t.topic)}
 	if t.files != nil {
 		d.Rewrite = merge.UnrewrittenOf(t.files, t.found.State)
 	}

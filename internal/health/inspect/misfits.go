@@ -11,16 +11,25 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-// Notices explains the values that did not fit the table's columns.
-func (t *Table) Notices() []notices.Notice {
+// Notices explains the values that did not fit the table's columns. topic is nil if it is not known.
+func (t *Table) Notices(topic *metadata.Topic) []notices.Notice {
 	list := []notices.Notice{}
 	if t.files == nil {
 		return list
 	}
-	return append(list, tables.Explain(t.files, t.found.State).Notices()...)
+	return append(list, t.explain(topic).Notices()...)
+}
+
+func (t *Table) explain(topic *metadata.Topic) *notices.Table {
+	var accepted []string
+	if topic != nil {
+		accepted = topicconfig.SplitList(topic.Configs[topicconfig.AcceptedMisfits])
+	}
+	return tables.Explain(t.files, t.found.State, accepted)
 }
 
 // ColumnRules is what decides a record's columns besides its table.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // Unfilled counts the records of a table that got no typed columns for one reason.
@@ -14,23 +15,22 @@ type Unfilled struct {
 	Records int64  `json:"records"` // in data files, including deleted rows
 	Message string `json:"message"` // has the count
 	Fix     string `json:"fix"`
+	// Choices is empty once the topic accepts such records. Until then, queries cannot compute with the typed columns.
+	Choices []notices.Choice `json:"choices,omitempty"`
 }
 
-// Unfilled says how many records got no typed columns, and why.
-func (t *Table) Unfilled() []Unfilled {
+// Cure is Fix followed by the choices.
+func (u Unfilled) Cure() string { return notices.Notice{Fix: u.Fix, Choices: u.Choices}.Cure() }
+
+// Unfilled says how many records got no typed columns, and why. topic is nil if it is not known.
+func (t *Table) Unfilled(topic *metadata.Topic) []Unfilled {
 	list := []Unfilled{}
 	if t.files == nil {
 		return list
 	}
-	var counts [typedcolumns.Reasons]int64
-	for _, files := range t.files.Data {
-		for i := range files {
-			for reason, n := range files[i].Unfilled() {
-				counts[reason] += n
-			}
-		}
-	}
-	for r, n := range counts {
+
+	facts := t.explain(topic)
+	for r, n := range facts.Unfilled {
 		if n == 0 {
 			continue
 		}
@@ -47,7 +47,8 @@ func (t *Table) Unfilled() []Unfilled {
 			cause += " (missing ids: " + t.missingIDs() + ")"
 		}
 		message := fmt.Sprintf("%d %s %s: %s", n, records, lacking, cause)
-		list = append(list, Unfilled{Reason: reason, Records: n, Message: message, Fix: fix})
+		choices := facts.UnfilledNotice(typedcolumns.Reason(r)).Choices
+		list = append(list, Unfilled{Reason: reason, Records: n, Message: message, Fix: fix, Choices: choices})
 	}
 	return list
 }

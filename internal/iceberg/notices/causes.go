@@ -13,13 +13,14 @@ var causes = [typedcolumns.Causes]struct {
 	ofRecord     string // explains one record
 	message, fix string // explain a table
 	warns        bool
+	isLoss       bool // a cell is null because of its type
 }{
 	typedcolumns.Placeholder: {
 		reason: "placeholder", ofRecord: "Debezium's placeholder stands for an unchanged large value", warns: true,
-		message: "Debezium has sent its placeholder instead of large values that an update left unchanged, so rows can differ " +
-			"from the database in COLUMN",
+		message: "Debezium has sent its placeholder instead of large values that an update left unchanged, so those are " +
+			"null in COLUMN",
 		fix: "run ALTER TABLE ... REPLICA IDENTITY FULL in PostgreSQL, or use Debezium's ReselectColumnsPostProcessor, and " +
-			"then update those rows or take a new snapshot (this warning stays until a merge drops their earlier versions)",
+			"then update those rows or take a new snapshot",
 	},
 	typedcolumns.Truncation: {
 		reason: "truncation", ofRecord: "the database's table was truncated", warns: true,
@@ -28,13 +29,12 @@ var causes = [typedcolumns.Causes]struct {
 	},
 	typedcolumns.NoColumn: {
 		reason: "no_column", ofRecord: "the field is beyond the table's limits, so it has no column", warns: true,
-		message: "some fields have no column, because there are too many, their names are empty or too long, or a " +
-			"value has too many parts",
+		message: "some fields have no column, because there are too many, or their names are empty or too long",
 		fix: "read them from the column " + typedcolumns.MisfitsColumn + " of an auto table or from the raw value, or raise " +
 			"korvet.storage.remote.iceberg.json.max-columns or max-name-bytes",
 	},
 	typedcolumns.LostNumber: {
-		reason: "lost_number", ofRecord: "its column's type cannot hold the number, so it is null", warns: true,
+		reason: "lost_number", ofRecord: "its column's type cannot hold the number, so it is null", warns: true, isLoss: true,
 		message: "numbers that its type cannot hold, such as fractions in a long, are null in COLUMN",
 		fix:     "declare a wider type, such as double, in " + declaredColumns,
 	},
@@ -43,9 +43,9 @@ var causes = [typedcolumns.Causes]struct {
 	typedcolumns.BooleanAsText:  {reason: textReason, ofRecord: "the boolean is stored as text"},
 	typedcolumns.ForcesText:     {reason: textReason, ofRecord: "the value makes its column text"},
 	typedcolumns.Unconverted: {
-		reason: "unconverted", ofRecord: "the value does not convert to its column's type, so it is null",
+		reason: "unconverted", ofRecord: "the value does not convert to its column's type, so it is null", isLoss: true,
 		message: "values that do not convert are null in COLUMN",
-		fix:     "correct the producer, or declare another type in " + declaredColumns,
+		fix:     "correct the producer",
 	},
 	typedcolumns.Missing: {
 		reason: "missing", ofRecord: "the text stands for a missing value, so it is null",
@@ -53,10 +53,9 @@ var causes = [typedcolumns.Causes]struct {
 		fix:     "if these are real values, declare the field a string in " + declaredColumns,
 	},
 	typedcolumns.Odd: {
-		reason: "odd", ofRecord: "the value is of another kind than nearly all of its field, so it is null", warns: true,
+		reason: "odd", ofRecord: "the value is of another kind than nearly all of its field, so it is null", isLoss: true,
 		message: "a few values of another kind, such as text among numbers, are null in COLUMN",
-		fix: "correct the producer, read them from the raw value, or keep them by declaring the top-level field as " +
-			"string or json in " + declaredColumns,
+		fix:     "correct the producer",
 	},
 	typedcolumns.NumberAsText:    {reason: textReason, ofRecord: "the number is stored as text"},
 	typedcolumns.LocalTimeAsText: {reason: textReason, ofRecord: "the date or time is stored as text"},
@@ -68,4 +67,14 @@ var causes = [typedcolumns.Causes]struct {
 // Explain returns the name of a cause, and what it means for one record.
 func Explain(cause typedcolumns.Cause) (reason, message string) {
 	return causes[cause].reason, causes[cause].ofRecord
+}
+
+// IsAboutLeftovers reports whether an auto table keeps the notice's values in its map of misfits.
+func (n Notice) IsAboutLeftovers() bool {
+	for cause := range typedcolumns.Causes {
+		if causes[cause].reason == n.Reason {
+			return cause.IsLeftover()
+		}
+	}
+	return false
 }

@@ -2,11 +2,9 @@ package notices
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
 // families has the words for the values that a text field can have, and the type to declare for them, if there is one.
@@ -19,58 +17,49 @@ var families = [autotype.Families]struct{ values, declared string }{
 	autotype.Arrays:     {"arrays", ""},
 }
 
-// mixedNotices reports the text fields of an auto table that have values of another kind. That is a warning if those are
-// at least half of the field's values, since users then take the field for that kind.
+// mixedNotices reports the text fields of an auto table that have values of another kind.
 func (t *Table) mixedNotices() (list []Notice) {
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		if !c.Auto() || c != t.target(c.Source, c.Field) {
+		if !c.Auto() || !t.isRead(c) {
 			continue
 		}
 
-		c.Visit(func(f *datafile.Column, path string) {
-			counts := t.Misfits.CountsOf(f.ID)
-			settled := t.target(c.Source, c.Field+path)
-			isDeclared := settled != nil && settled.Declared()
-			uncounted := c.IsPending() && counts.AreAlike() // The odd values await the backfill.
-			if counts.Main() != autotype.Texts && !isDeclared && !uncounted {
-				list = append(list, t.mixedNotice(c, path, &counts))
+		c.Visit(func(part *datafile.Column, path string) {
+			counts := t.Misfits.CountsOf(part.ID)
+			f := t.fieldAt(c, part, path)
+			if counts.Main() != autotype.Texts && !f.isDeclared() {
+				list = append(list, t.mixedNotice(f, &counts))
 			}
 		})
 	}
 	return list
 }
 
-func (t *Table) mixedNotice(c *typedcolumns.Column, path string, counts *autotype.Counts) Notice {
-	name, _ := ColumnName(t.Columns, c.ID)
-	family := families[counts.Main()]
-	if counts.Main() == autotype.Numbers && counts.WideIntegers > counts.Fractions {
-		family.declared = "decimal(38,0)"
+func (t *Table) mixedNotice(f field, counts *autotype.Counts) Notice {
+	n := Notice{Reason: textReason, Column: f.name, Path: f.path, Values: counts.AsText[counts.Main()], Fix: castFix}
+	main, misorders := counts.Misordered()
+	if !misorders {
+		main = counts.Main()
 	}
-	n := Notice{Reason: textReason, Column: name, Values: counts.AsText[counts.Main()]}
-	n.Warning = 2*counts.Typed() >= counts.Held
 
-	cause := "because its values are of several kinds"
-	switch {
-	case family.declared == "":
-		if counts.AreAlike() {
-			cause = "because it is beyond the table's limits, or awaits a backfill"
-		}
-		n.Message = fmt.Sprintf("the column %s%s has its %s as JSON text, %s", name, path, family.values, cause)
+	family := families[main]
+	if family.declared == "" {
+		n.Message = fmt.Sprintf("the column %s%s has its %s as JSON text", f.name, f.path, family.values)
 		n.Fix = "read them with JSON functions, such as json_extract"
 		return n
-	case counts.AreAlike():
-		n.Message = fmt.Sprintf("the column %s%s is text until it is backfilled, so its %s compare as text", name, path, family.values)
-		n.Fix = "wait for the storage worker, or convert them in queries, with TRY_CAST"
+	}
+	n.Message = fmt.Sprintf("the column %s%s is text, because its values are of several kinds, so its %s compare as text",
+		f.name, f.path, family.values)
+	if !misorders {
 		return n
 	}
 
-	n.Message = fmt.Sprintf("the column %s%s is text, %s, so its %s compare as text", name, path, cause, family.values)
-	n.Fix = "convert them in queries, with TRY_CAST"
-	inEntry := strings.Contains(path+".", ".element.") || strings.Contains(path+".", ".value.")
-	if listable(c.Field+path) && !inEntry {
-		n.Fix += "; or to get a column with null for all other values, run: " +
-			DeclareCommand(t.Topic, c.Field+path+":"+family.declared)
+	if main == autotype.Numbers && counts.WideIntegers > counts.Fractions {
+		family.declared = "decimal(38,0)"
 	}
-	return n
+	if f.declarable() == "" {
+		return t.refusing(RefusesOrdering, n, t.acceptance("order it as text", "", textReason))
+	}
+	return t.refusing(RefusesOrdering, n, t.textChoices(f.declarable(), family.declared)...)
 }

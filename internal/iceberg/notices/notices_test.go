@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
@@ -61,6 +62,46 @@ func TestNumbersAmongCodesAreNoWarning(t *testing.T) {
 	table.Misfits.Count(typedcolumns.Misfit{Cause: typedcolumns.IntegerAsText, Column: table.Columns[0].ID}, 1)
 
 	if got := table.Notices(); len(got) != 1 || got[0].Warning {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestEachRefusalCanBeAccepted(t *testing.T) {
+	table := Table{Topic: "t", Mirror: true, Columns: withValues("km", "1").Columns()}
+	table.Misfits.KeyForms = [2]uint32{1, 2}
+	for cause := range typedcolumns.Causes {
+		table.Misfits.Count(typedcolumns.Misfit{Cause: cause}, 1)
+	}
+	for reason := typedcolumns.NotJSON; reason < typedcolumns.Reasons; reason++ {
+		table.Unfilled[reason] = 1
+	}
+
+	settings, _ := topicconfig.New(topicconfig.Options{})
+	for _, n := range table.Warnings() {
+		if n.Refuses == "" {
+			continue
+		}
+		own, err := settings.Create("t", map[string]string{n.Choices[0].Setting: n.Choices[0].Entry})
+		if err != nil {
+			t.Fatalf("%s: %v", n.Choices[0].Command, err)
+		}
+		table.Accepted = append(table.Accepted, own[topicconfig.AcceptedMisfits])
+	}
+
+	if got := table.Warnings(); len(table.Accepted) != 20 || len(got) != 1 || got[0].Reason != "no_column" {
+		t.Errorf("%q leave %+v", table.Accepted, got)
+	}
+}
+
+func TestAcceptingOneFieldsMisfitsLeavesTheOthers(t *testing.T) {
+	set := withValues("km", "1")
+	set.Learn(slices.Values([][]byte{[]byte(`{"fare":1}`)}))
+	table := Table{Columns: set.Columns(), Accepted: []string{"KM:unconverted", "fare:odd"}}
+	for _, c := range table.Columns {
+		table.Misfits.Count(typedcolumns.Misfit{Cause: typedcolumns.Unconverted, Column: c.ID}, 1)
+	}
+
+	if got := table.Warnings(); len(got) != 1 || got[0].Column != "fare" || got[0].Refuses != RefusesComputing {
 		t.Errorf("got %+v", got)
 	}
 }

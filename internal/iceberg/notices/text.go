@@ -6,7 +6,6 @@ import (
 	"unicode"
 
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
-	"github.com/korvet-io/korvet/internal/util/shellword"
 )
 
 const declaredColumns = "remote.storage.iceberg.columns"
@@ -16,7 +15,7 @@ const declaredColumns = "remote.storage.iceberg.columns"
 func (t *Table) textNotices() (list []Notice) {
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		if c.Auto() && c.Retyped == nil {
+		if c.Role == typedcolumns.Retired || (c.Auto() && c.Retyped == nil) {
 			continue
 		}
 
@@ -64,7 +63,7 @@ func (t *Table) count(cause typedcolumns.Cause, c *typedcolumns.Column) int64 {
 
 func (t *Table) textNotice(c *typedcolumns.Column, former typedcolumns.Retyping) Notice {
 	name, _ := ColumnName(t.Columns, c.ID)
-	n := Notice{Reason: textReason, Column: name, Values: t.count(typedcolumns.ForcesText, c), Warning: !c.BeganAsText()}
+	n := Notice{Reason: textReason, Column: name, Path: former.Path, Values: t.count(typedcolumns.ForcesText, c), Warning: !c.BeganAsText()}
 
 	cause := "an earlier record"
 	if c.Retyped != nil {
@@ -78,24 +77,33 @@ func (t *Table) textNotice(c *typedcolumns.Column, former typedcolumns.Retyping)
 
 	field := c.Field + former.Path
 	ofValue := c.Field != "" && c.Source != typedcolumns.Key
-	if !ofValue || !listable(field) || !former.Declarable() {
-		n.Fix = "convert it in queries, with TRY_CAST"
-		return n
-	}
+	isDeclarable := ofValue && listable(field) && former.Declarable()
+	n.Fix = castFix
 
-	result := "make it a " + former.From
-	if former.Path != "" {
-		result = "give the field a column of its own"
+	switch isRefused := c.FromSchema() && n.Warning; {
+	case isRefused && isDeclarable:
+		return t.refusing(RefusesOrdering, n, t.textChoices(field, former.From)...)
+	case isRefused:
+		return t.refusing(RefusesOrdering, n, t.acceptance("order it as text", "", textReason))
+	case isDeclarable:
+		result := "make it a " + former.From
+		if former.Path != "" {
+			result = "give the field a column of its own"
+		}
+		n.Fix = fmt.Sprintf("to %s, with null for all other text, run this command; to keep the text, end it with "+
+			":string instead: %s", result, DeclareCommand(t.Topic, field+":"+former.From))
 	}
-	n.Fix = fmt.Sprintf("to %s, with null for all other text, run this command; to keep the text, end it with "+
-		":string instead: %s", result, DeclareCommand(t.Topic, field+":"+former.From))
 	return n
 }
 
-// DeclareCommand returns the command that gives fields their types, from entries such as km:long.
-func DeclareCommand(topic string, entries ...string) string {
-	setting := shellword.Quote(declaredColumns + "=" + strings.Join(entries, ","))
-	return "korvet topics alter " + topic + " --append-config " + setting
+const castFix = "convert it in queries, with TRY_CAST"
+
+// textChoices returns the choices for a text field with values of another type.
+func (t *Table) textChoices(field, typeName string) []Choice {
+	return []Choice{
+		t.declaration("make it a "+typeName+", with null for all other text", field, typeName),
+		t.declaration("keep it as text", field, "string"),
+	}
 }
 
 // listable reports whether a command can name a field in the list of declared columns.

@@ -79,21 +79,22 @@ func ExplainUnfilled(r typedcolumns.Reason) (reason, cause, fix string) {
 	return words.reason, words.cause, words.fix
 }
 
-// Unfilled is the warning that some records of a topic have no columns.
-func Unfilled(topic string, r typedcolumns.Reason) Notice {
+// UnfilledNotice is the notice that some of the table's records have no columns.
+func (t *Table) UnfilledNotice(r typedcolumns.Reason) Notice {
 	reason, cause, fix := ExplainUnfilled(r)
 	lacking := "some records are null in every typed column"
 	if isOfKey(reason) {
 		lacking = "some records have no decoded_key"
 	}
 
-	return Notice{
-		Reason: reason, Warning: true, Message: lacking + ", because " + cause,
-		Fix: fmt.Sprintf("%s; 'korvet tables misfits %s --reason %s' lists the records", fix, topic, reason),
+	n := Notice{
+		Reason: reason, Values: t.Unfilled[r], Message: lacking + ", because " + cause,
+		Fix: fmt.Sprintf("%s; 'korvet tables misfits %s --reason %s' lists the records", fix, t.Topic, reason),
 	}
+	return t.refusing(RefusesComputing, n, t.acceptance("compute without such records", "", reason))
 }
 
-// UnfilledPart reports whether a notice is one of Unfilled, and if so whether it is about keys instead of values.
+// UnfilledPart reports whether a notice is an UnfilledNotice, and if so whether it is about keys instead of values.
 func (n Notice) UnfilledPart() (ofKey, isUnfilled bool) {
 	for _, words := range unfilledReasons {
 		if n.Reason != "" && n.Reason == words.reason {

@@ -183,13 +183,19 @@ func (s *State) RetypingUpdates(columns []typedcolumns.Column) []table.Update {
 	return []table.Update{table.NewSetPropertiesUpdate(iceberg.Properties{retypedProperty: string(text)})}
 }
 
-// Explain returns the facts from which the table's notices follow, given the values that did not fit its columns.
-func (s *State) Explain(m typedcolumns.Misfits) *notices.Table {
+// Explain returns the facts from which the notices of a version with some columns follow, apart from its counts.
+func (s *State) Explain(columns []typedcolumns.Column) *notices.Table {
 	return &notices.Table{
-		Topic: s.Property(TopicProperty), Columns: TypedColumns(s.Metadata()), Misfits: m,
+		Topic: s.Property(TopicProperty), Columns: columns, Replacements: typedcolumns.ReplacementsAmong(columns),
 		Mirror: s.Compacted() && (s.Decoding.Flattening.On || s.HasEventColumns()),
 	}
 }
 
-// Explain is State.Explain for the misfits of all the state's files.
-func Explain(files *manifest.Files, s *State) *notices.Table { return s.Explain(files.Misfits()) }
+// Explain is State.Explain for the state's own columns, with the counts of all its files. accepted is the topic's setting.
+func Explain(files *manifest.Files, s *State, accepted []string) *notices.Table {
+	t := s.Explain(s.Columns(typedcolumns.Limits{}).Columns())
+	t.Misfits = files.Misfits()
+	t.Unfilled = files.Unfilled()
+	t.Accepted = accepted
+	return t
+}

@@ -41,6 +41,22 @@ func (s *Set) Replacements() (list []Replacement) {
 	return list
 }
 
+// ReplacementsAmong is Replacements for the columns of a set, in any order.
+func ReplacementsAmong(columns []Column) []Replacement {
+	if !slices.ContainsFunc(columns, Column.IsPending) {
+		return nil
+	}
+
+	s := &Set{
+		fields: map[field][]int{}, names: map[string]bool{}, known: map[field]bool{},
+		fixed: columns[0].fixed, auto: columns[0].inAuto,
+	}
+	for _, c := range slices.SortedFunc(slices.Values(columns), func(a, b Column) int { return a.ID - b.ID }) {
+		s.insert(c)
+	}
+	return s.Replacements()
+}
+
 // earlierColumns returns a field's primary column, after those that were pending since and have been replaced in turn.
 func earlierColumns(columns []Column, f field) (earlier []Column) {
 	for _, c := range columns {

@@ -2,6 +2,7 @@ package dialect
 
 import (
 	"errors"
+	"regexp"
 
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
@@ -18,6 +19,8 @@ func (r *rewriter) rewriteSeparator(i int) {
 	l := r.At(i)
 	next := r.At(i + 1)
 	switch {
+	case l.Is("-> ->>") && r.isPlainMember(i+1):
+		r.replaceAt(i, " "+l.Text+"@@ ")
 	case l.Class == sqltext.Operator && operators[l.Text] != "" && !next.Is("any all some"):
 		r.replaceAt(i, " "+operators[l.Text]+" ")
 	case l.Is("~ !~"):
@@ -33,6 +36,15 @@ func (r *rewriter) rewriteSeparator(i int) {
 	case l.Is("to") && r.At(i-1).Is("similar"):
 		r.rewriteSimilar(r.readTerm(i + 1))
 	}
+}
+
+var plainMember = regexp.MustCompile(`^(?:'[A-Za-z_]\w*'|\d{1,9})$`)
+
+// isPlainMember reports whether a lexeme is a word in quotes or an index, and the whole operand of an arrow.
+func (s syntax) isPlainMember(i int) bool {
+	next := s.At(i + 1)
+	bindsTighter := next.Is(":: [ + - * / % ^ collate at") || next.Class == sqltext.String
+	return plainMember.MatchString(s.At(i).Text) && !bindsTighter
 }
 
 // mayBeText reports whether a lexeme is a string or a parameter.

@@ -26,6 +26,11 @@ func fromEngine(failed *engine.Error) *Error {
 		e.Position = failed.Position.Offset + 1
 	}
 
+	if failed.Exception == engine.WrongAnswer { // Dashboards show no hint, so the message keeps its cures.
+		e.Code = DataException
+		return e
+	}
+
 	switch failed.Kind {
 	case engine.Invalid:
 		e.Code = codeOfMistake(failed)

@@ -1,10 +1,10 @@
 package backfill
 
 import (
-	"bytes"
 	"encoding/json"
-	"fmt"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 )
 
 // AsOf returns the catalog's response to the loading of a table, such that a transaction which began at a time reads the
@@ -21,7 +21,7 @@ func AsOf(response []byte, began time.Time) ([]byte, error) {
 		return response, nil // DuckDB reports a malformed response.
 	}
 
-	return editMetadata(response, func(metadata map[string]any) {
+	return catalogrelay.EditMetadata(response, func(metadata map[string]any) {
 		metadata["last-updated-ms"] = beganMs
 		for _, list := range []string{"snapshots", "snapshot-log"} {
 			entries, _ := metadata[list].([]any)
@@ -43,19 +43,4 @@ func backdate(snapshot map[string]any, isCurrent bool, latestMs int64) {
 	if ms, err := written.Int64(); err == nil && ms > latestMs {
 		snapshot["timestamp-ms"] = latestMs
 	}
-}
-
-// editMetadata returns the catalog's response with a change of the table's metadata.
-func editMetadata(response []byte, edit func(metadata map[string]any)) ([]byte, error) {
-	decoder := json.NewDecoder(bytes.NewReader(response))
-	decoder.UseNumber() // A float cannot hold the id of a snapshot.
-	var loaded map[string]any
-	if err := decoder.Decode(&loaded); err != nil {
-		return nil, fmt.Errorf("decode table: %w", err)
-	}
-
-	if metadata, ok := loaded["metadata"].(map[string]any); ok {
-		edit(metadata)
-	}
-	return json.Marshal(loaded)
 }

@@ -22,15 +22,13 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 )
 
 // Table is one version of a table that awaits a backfill.
 type Table struct {
-	topic    string
-	response []byte // of the catalog
-	schema   *iceberg.Schema
-	position int // of that schema in the response
-	fields   []field
+	loaded *catalogrelay.Table
+	fields []field
 }
 
 // field is a field of the records whose column lacks values.
@@ -47,20 +45,12 @@ func Parse(response []byte) (*Table, error) {
 		return nil, nil
 	}
 
-	var loaded struct {
-		Metadata struct {
-			SchemaID   int `json:"current-schema-id"`
-			Schemas    []*iceberg.Schema
-			Properties map[string]string
-		}
+	loaded, err := catalogrelay.ParseTable(response)
+	if err != nil {
+		return nil, err
 	}
-	if err := json.Unmarshal(response, &loaded); err != nil {
-		return nil, fmt.Errorf("decode table: %w", err)
-	}
-	m := &loaded.Metadata
-	property, awaits := m.Properties[notices.BackfillProperty]
-	current := slices.IndexFunc(m.Schemas, func(s *iceberg.Schema) bool { return s != nil && s.ID == m.SchemaID })
-	if !awaits || current < 0 {
+	property, awaits := loaded.Properties[notices.BackfillProperty]
+	if !awaits {
 		return nil, nil
 	}
 
@@ -68,8 +58,7 @@ func Parse(response []byte) (*Table, error) {
 	if err := json.Unmarshal([]byte(property), &incomplete); err != nil {
 		return nil, fmt.Errorf("decode %s: %w", notices.BackfillProperty, err)
 	}
-	t := &Table{topic: m.Properties["korvet.topic"], response: response, schema: m.Schemas[current], position: current}
-	t.fields = lackingFields(typedcolumns.NewSet(t.schema, 0, typedcolumns.Limits{}), incomplete)
+	t := &Table{loaded, lackingFields(typedcolumns.NewSet(loaded.Schema, 0, typedcolumns.Limits{}), incomplete)}
 	if len(t.fields) == 0 {
 		return nil, nil
 	}
@@ -108,12 +97,28 @@ func (t *Table) fieldOf(id int) *field {
 // eachColumn visits the columns that queries see, in order. f is nil for a column that lacks no values. A field that
 // does lack some takes the place of its oldest column.
 func (t *Table) eachColumn(visit func(c iceberg.NestedField, f *field)) {
-	for _, c := range t.schema.Fields() {
+	for _, c := range t.loaded.Schema.Fields() {
 		f := t.fieldOf(c.ID)
 		if f == nil || f.columns[len(f.columns)-1].ID == c.ID {
 			visit(c, f)
 		}
 	}
+}
+
+// Fields returns the columns of the table's view.
+func (t *Table) Fields() (fields []iceberg.NestedField) {
+	t.eachColumn(func(c iceberg.NestedField, f *field) {
+		if f != nil {
+			c.Name, c.Type = f.name, f.columns[0].Type()
+		}
+		fields = append(fields, c)
+	})
+	return fields
+}
+
+// GuardedResponse returns the catalog's response, such that every use of a column that lacks values fails.
+func (t *Table) GuardedResponse() ([]byte, error) {
+	return t.loaded.Guarded(t.Fields(), t.Guarded(), awaits)
 }
 
 // Guarded lists the columns that the guarded metadata refuses.
@@ -143,5 +148,5 @@ func IsRefusal(message string) bool { return strings.Contains(message, awaits) }
 // Explain says why some columns cannot be read, and what to do.
 func (t *Table) Explain(columns ...string) string {
 	return fmt.Sprintf("the table of %s %s of %s: leave that out of the query, or try again when 'korvet tables describe "+
-		"%[1]s' shows no files to backfill", t.topic, awaits, strings.Join(columns, ", "))
+		"%[1]s' shows no files to backfill", t.loaded.Topic, awaits, strings.Join(columns, ", "))
 }

@@ -56,6 +56,13 @@ func (v *Views) find(urlPath string) *Table {
 	return v.tables[nameIn(urlPath)]
 }
 
+// Clear forgets the views, for a query that loads its tables again.
+func (v *Views) Clear() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	clear(v.tables)
+}
+
 // Len returns the number of views.
 func (v *Views) Len() int {
 	v.mu.Lock()
@@ -72,7 +79,7 @@ func (v *Views) ServeSource(w http.ResponseWriter, request *http.Request) bool {
 	}
 
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(t.response) // DuckDB may have been stopped.
+	_, _ = w.Write(t.loaded.Response) // DuckDB may have been stopped.
 	return true
 }
 

@@ -24,7 +24,7 @@ func TestColumnsHaveWarningsUntilAConversionIsDone(t *testing.T) {
 
 	expectWarnings := func(want ...string) {
 		t.Helper()
-		list, err := NewFinder().Warnings(t.Context(), table, s, nil)
+		list, err := NewFinder().Warnings(t.Context(), Request{Table: table, State: s, Skipped: func(err error) { t.Error(err) }})
 		tabletest.RequireOK(t, err)
 
 		var got []string

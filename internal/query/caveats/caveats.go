@@ -1,11 +1,12 @@
 // Package caveats finds what in a table's rows can make a query mislead. The catalog sends the results to korvet's own
-// SQL, where package hints shows those that a query touches. See docs/adr/sql-command.md.
+// SQL, where package flaws refuses the queries concerned, or package hints warns of them. See docs/adr/sql-command.md.
 package caveats
 
 import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -18,12 +19,15 @@ const (
 	cacheBytes = 4 << 20
 	// findingBytes estimates the memory of what is known about one column or table.
 	findingBytes = 256
+	// sampleTimeout is how long a query may wait for a sample of a table's rows.
+	sampleTimeout = 5 * time.Second
 )
 
 // Finder remembers what it has read of each table. It is safe for concurrent use.
 type Finder struct {
-	mu    sync.Mutex
-	known *lru.Cache[tableKey, *findings]
+	mu       sync.Mutex
+	known    *lru.Cache[tableKey, *findings]
+	searched *lru.Cache[searchKey, search]
 }
 
 type tableKey struct {
@@ -54,41 +58,57 @@ func (b basis) holdsFor(now basis) bool {
 // NewFinder returns a finder that has read nothing.
 func NewFinder() *Finder {
 	size := func(f *findings) int64 { return int64(findingBytes * (1 + len(f.times) + len(f.defaults))) }
-	return &Finder{known: lru.New[tableKey](lru.Options[*findings]{MaxBytes: cacheBytes, Size: size})}
+	searchSize := func(search) int64 { return 2 * findingBytes }
+	return &Finder{
+		known:    lru.New[tableKey](lru.Options[*findings]{MaxBytes: cacheBytes, Size: size}),
+		searched: lru.New[searchKey](lru.Options[search]{MaxBytes: cacheBytes, Size: searchSize}),
+	}
 }
 
-// Warnings returns the warnings about a version of a table, or about its live table if view is not nil. It omits the
-// misfits of a live table, whose metadata has them already. After an error, it returns those that it has found so far.
-func (f *Finder) Warnings(
-	ctx context.Context, t *tables.Table, s *tables.State, view *overlay.Difference,
-) (list []notices.Notice, _ error) {
-	key := tableKey{t.Chain.Location, view != nil}
+// Request names a version of a table, and what a query must know of it.
+type Request struct {
+	Table *tables.Table
+	State *tables.State
+	View  *overlay.Difference // nil for the copied table
+
+	Format   typedcolumns.Format // the topic's
+	Accepted []string            // likewise
+	// Examine has the keys of the notices for which the query is about to be refused.
+	Examine []string
+	// Skipped is called with each failure that has cost only a warning or an example.
+	Skipped func(error)
+}
+
+// Warnings returns the warnings about a table. They include every notice that refuses queries, unless it fails.
+func (f *Finder) Warnings(ctx context.Context, r Request) ([]notices.Notice, error) {
+	view := r.View
 	if view == nil {
-		view = overlay.Unchanged(s)
+		view = overlay.Unchanged(r.State)
 	}
 	if len(view.Columns) == 0 {
 		return nil, nil
 	}
-
-	files, err := t.Files(ctx, s)
+	files, err := r.Table.Files(ctx, r.State)
 	if err != nil {
 		return nil, err
 	}
-	if !key.live {
-		list = tables.Explain(files, s).Warnings()
-	}
 
-	shown := newTable(t, s, files, view)
-	list = append(list, shown.conversionNotices(s)...)
-	for reason, n := range shown.unfilled {
-		if n > 0 {
-			list = append(list, notices.Unfilled(shown.topic, typedcolumns.Reason(reason)))
-		}
+	facts := view.Facts
+	if facts == nil {
+		facts = tables.Explain(files, r.State, nil)
 	}
+	shown := newTable(r.Table, r.State, files, view)
+	shown.facts = *facts
+	shown.facts.Accepted = r.Accepted
+	list := f.withExample(ctx, r, shown, shown.facts.Warnings())
+	list = append(list, shown.conversionNotices(r.State)...)
 
-	found, err := f.findingsOf(ctx, key, shown)
+	sampling, cancel := context.WithTimeout(ctx, sampleTimeout)
+	defer cancel()
+	found, err := f.findingsOf(sampling, tableKey{r.Table.Chain.Location, r.View != nil}, shown)
 	if err != nil {
-		return list, fmt.Errorf("sample rows: %w", err)
+		r.Skipped(fmt.Errorf("sample rows: %w", err))
+		return list, nil
 	}
 	return append(list, found.notices(shown)...), nil
 }

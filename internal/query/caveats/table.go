@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
@@ -13,11 +14,13 @@ import (
 // table is a copied or live table as one query sees it.
 type table struct {
 	*tables.Table
-	topic    string
-	columns  []typedcolumns.Column // the primary ones
-	files    []file                // those that korvet wrote, oldest first
-	unfilled [typedcolumns.Reasons]int64
-	basis    basis
+	topic   string
+	columns []typedcolumns.Column // the primary ones
+	files   []file                // those that korvet wrote, oldest first
+	listed  *manifest.Files
+	view    *overlay.Difference
+	facts   notices.Table
+	basis   basis
 }
 
 // file is a data file of the table, or of a live table's tail.
@@ -27,7 +30,7 @@ type file struct {
 }
 
 func newTable(stored *tables.Table, s *tables.State, files *manifest.Files, view *overlay.Difference) *table {
-	t := &table{Table: stored, topic: s.Property(tables.TopicProperty)}
+	t := &table{Table: stored, topic: s.Property(tables.TopicProperty), listed: files, view: view}
 	for _, c := range view.Columns {
 		if c.Role == typedcolumns.Primary {
 			t.columns = append(t.columns, c)
@@ -46,7 +49,6 @@ func newTable(stored *tables.Table, s *tables.State, files *manifest.Files, view
 
 	t.basis.schema = s.Schema().ID
 	for _, f := range t.files {
-		f.AddUnfilledTo(&t.unfilled)
 		t.basis.rows += f.Rows
 	}
 	for _, c := range t.columns {

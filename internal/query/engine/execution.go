@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/query/flaws"
 	"github.com/korvet-io/korvet/internal/query/hints"
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -38,6 +39,7 @@ func (x *execution) run(ctx context.Context) (err error) {
 	}
 
 	x.visit = &visit{refusals: map[string]*Error{}, aliases: x.job.aliases(x.settings.Namespace)}
+	x.visit.flaws = flaws.NewCheck(x.statement.script)
 	x.visit.tables.Namespace = x.settings.Namespace
 	x.visit.tables.Script = func() (sqltext.Script, bool) { return x.statement.script, true }
 	if err := x.checkAndRun(ctx); err != nil {
@@ -103,7 +105,7 @@ func (x *execution) inTransaction() error {
 	}
 	defer x.session.detach(x.settings.Namespace)
 
-	columns, err := x.bindWithViews()
+	columns, err := x.bindChecked()
 	if err != nil {
 		return err
 	}
@@ -148,6 +150,7 @@ func (x *execution) describe() ([]result.Column, error) {
 // warnings returns those about the tables that have been loaded so far.
 func (x *execution) warnings() []string {
 	warnings, _ := x.visit.findings()
+	warnings = append(warnings, x.visit.flaws.Warnings()...)
 	if x.unpinned != nil {
 		warnings = append(warnings, "the result may have only a part of a transaction: "+redact.Text(x.unpinned.Error()))
 	}
@@ -182,6 +185,11 @@ func (x *execution) wordError(err error) error {
 		return awaiting
 	}
 
+	if guards := x.visit.flaws.Guards(); len(guards) > 0 && flaws.IsGuardError(thrown.Message) {
+		return &Error{Kind: Invalid, Message: strings.Join(guards, "\n"), Exception: WrongAnswer}
+	}
+
+	warnings = append(warnings, x.visit.flaws.Advice()...)
 	quoting := hints.Quotes(x.statement.script, thrown.Error(), x.settings.Namespace)
 	return &Error{
 		Kind: Invalid, Message: strings.Join(slices.Concat([]string{thrown.Error()}, quoting, warnings), "\n"),

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/backfill"
 	"github.com/korvet-io/korvet/internal/query/catalogrelay"
+	"github.com/korvet-io/korvet/internal/query/flaws"
 	"github.com/korvet-io/korvet/internal/query/hints"
 )
 
@@ -28,6 +30,7 @@ type relay struct {
 type visit struct {
 	ctx    context.Context // has the caller, and ends with the query
 	tables hints.Tables
+	flaws  *flaws.Check
 	// aliases has the catalog's namespace for each other name that the query may use for it.
 	aliases map[string]string
 
@@ -87,8 +90,12 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	response := &heldResponse{header: w.Header(), status: http.StatusOK}
 	r.catalog.ServeHTTP(response, request)
 	v.noteCatalog(request.URL.Path, response)
-	if err := v.guardBackfill(asked, response); err != nil {
-		v.noteOutcome(request.URL.Path, Failed, err.Error())
+	err := r.judge(v, asked, request, response)
+	if err == nil {
+		err = v.guardBackfill(asked, response)
+	}
+	if err != nil {
+		v.noteFailure(request.URL.Path, err)
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
@@ -161,13 +168,28 @@ func (v *visit) forgetRefusals() {
 
 // noteOutcome takes the cause of a failed request, or "" for a success.
 func (v *visit) noteOutcome(urlPath string, kind Kind, cause string) {
-	const maxRefusals = 16
+	if cause != "" {
+		v.noteFailure(urlPath, failure(kind, "%s", cause))
+		return
+	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
-
 	delete(v.refusals, urlPath)
-	if cause != "" && len(v.refusals) < maxRefusals {
-		v.refusals[urlPath] = failure(kind, "%s", cause)
+}
+
+func (v *visit) noteFailure(urlPath string, err error) {
+	const maxRefusals = 16
+	refusal, isOwn := errors.AsType[*Error](err)
+	if !isOwn {
+		refusal = failure(Failed, "%v", err)
+	}
+
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	delete(v.refusals, urlPath)
+	if len(v.refusals) < maxRefusals {
+		v.refusals[urlPath] = refusal
 	}
 }
 

@@ -1,7 +1,6 @@
 package hints
 
 import (
-	"encoding/json"
 	"slices"
 	"sync"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
@@ -54,28 +54,17 @@ func (w *Tables) Warnings(name string, response []byte) []string {
 	if t == nil {
 		return nil // DuckDB reports a malformed response.
 	}
-	return slices.Concat(w.aboutNames(t), w.aboutTwins(t), w.aboutBytes(t), w.aboutValues(t), w.aboutZone(t))
+	return slices.Concat(w.aboutNames(t), w.aboutTwins(t), w.aboutValues(t), w.aboutZone(t))
 }
 
 // load returns nil for a malformed response.
 func (w *Tables) load(name string, response []byte) *loadedTable {
-	var loaded struct {
-		Metadata struct {
-			SchemaID   int `json:"current-schema-id"`
-			Schemas    []*iceberg.Schema
-			Properties map[string]string
-		}
-	}
-	if json.Unmarshal(response, &loaded) != nil {
-		return nil
-	}
-	m := &loaded.Metadata
-	current := slices.IndexFunc(m.Schemas, func(s *iceberg.Schema) bool { return s != nil && s.ID == m.SchemaID })
-	if current < 0 {
+	loaded, err := catalogrelay.ParseTable(response)
+	if err != nil {
 		return nil
 	}
 
-	t := &loadedTable{name: name, topic: m.Properties["korvet.topic"], properties: m.Properties, schema: m.Schemas[current]}
+	t := &loadedTable{name: name, topic: loaded.Topic, properties: loaded.Properties, schema: loaded.Schema}
 	t.auto = typedcolumns.IsAuto(t.schema)
 	t.fixed = typedcolumns.FixedNames(t.schema)
 	t.columns = typedcolumns.NewSet(t.schema, 0, typedcolumns.Limits{}).Columns()

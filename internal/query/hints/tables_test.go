@@ -105,38 +105,11 @@ func TestDatesAsTextCompareCorrectlyWithWholeDates(t *testing.T) {
 		where("d >= '2026-03-01'", "d BETWEEN '2026-03-01' AND '2026-03-31'", "d = '2026-03-01'", "d::DATE > '2026-3-1'"))
 }
 
-func TestBytesWarnWhereTheyAreTakenForText(t *testing.T) {
-	warned := append(where(
-		"(value->>'a') = 'b'", "json_extract_string(value, '$.a') = 'b'", "(value::JSON->>'a') = 'b'", "t.value->'a' IS NULL",
-		"CAST(value AS TEXT) = 'a'", "value NOT LIKE 'a%'", "contains(value, 'a')", "key::VARCHAR = 'a'", "key = 'Müller'",
-	), "FROM t, json_each(value)", "SELECT any_value(value)::JSON FROM t")
-	silent := append(where(
-		"(decode(value)->>'a') = 'b'", "decode(key) LIKE 'a%'", "key = 'a'", "value IS NULL", "octet_length(value) > 1",
-		"value.decode()::JSON IS NULL", "decode(key) = 'Müller'", "headers[1].key LIKE 'a%'",
-	),
-		"SELECT key, value FROM t ORDER BY key", "FROM t JOIN u USING (key) WHERE u.value LIKE 'a'",
-		"SELECT j.value->>'a', value->>'b' FROM (SELECT items FROM t), json_each(items) j",
-		"SELECT value->>'a' FROM (SELECT decode(value) AS value FROM t)", "SELECT [h.key LIKE 'a' FOR h IN headers] FROM t",
-	)
-	expect(t, response(t, "", `{}`), "write decode(", warned, silent)
-
-	expect(t, response(t, "_kafka_", `{"value":"x"}`), "write decode(_kafka_value)",
-		where("_kafka_value->>'a' IS NULL"), where("value LIKE 'a'"))
-}
-
 func TestTwinsWarnUntilAllAreNamed(t *testing.T) {
 	expect(t, response(t, "", `{"Amount":1,"amount":2,"n":1,"n_2":2}`),
 		"write coalesce(Amount, amount_2), or join them with 'korvet tables convert T'",
 		[]string{"SELECT sum(amount) FROM t", "SELECT amount_2 FROM t"},
 		[]string{"SELECT sum(coalesce(amount, amount_2)) FROM t", "FROM t", "SELECT sum(n) AS amount FROM t"})
-}
-
-func TestUnfilledRecordsWarnIfTypedColumnsAreRead(t *testing.T) {
-	expect(t, response(t, "", `{"n":1}`, notices.Unfilled("T", typedcolumns.NotJSON)), "--reason not_json",
-		[]string{"SELECT sum(n) FROM t", "FROM t", "SELECT count(*) FROM t WHERE n.a = 1"},
-		[]string{"SELECT count(*) AS n FROM t", "SELECT decode(value) FROM t", "SELECT key FROM t; SELECT n FROM u"})
-
-	expect(t, response(t, "", `{"n":1}`, notices.Unfilled("T", typedcolumns.KeyMismatch)), "", nil, []string{"SELECT n FROM t"})
 }
 
 func TestAMissingDefaultWarnsUntilItIsSupplied(t *testing.T) {
@@ -162,7 +135,7 @@ func TestTheZoneIsNamedIfTheResultDependsOnIt(t *testing.T) {
 }
 
 func TestAWarningIsGivenOnce(t *testing.T) {
-	tables, table := tablesFor("SELECT value::JSON, timestamp::DATE FROM t"), response(t, "", `{}`)
+	tables, table := tablesFor("SELECT a, timestamp::DATE FROM t"), response(t, "", `{"a":1,"A":2}`)
 	first, second := tables.Warnings("t", table), tables.Warnings("t", table)
 	if len(first) != 2 || len(second) != 0 {
 		t.Errorf("got %q, and then %q", first, second)

@@ -15,8 +15,10 @@ func (w *Tables) aboutTwins(t *loadedTable) (warnings []string) {
 	isOmitted := func(c typedcolumns.Column) bool { return !isNamed(c) }
 
 	for _, twins := range twinsAmong(t.columns) {
+		// In other tables, each field is a column of its own. Package flaws refuses a name that would find another one.
+		mayBeOneField := !t.auto && !slices.ContainsFunc(twins, typedcolumns.Column.FromSchema)
 		applies := !t.complete || (slices.ContainsFunc(twins, isNamed) && slices.ContainsFunc(twins, isOmitted))
-		if applies && w.claim(warningKey{t.topic, twins[0].Name, "twins"}) {
+		if mayBeOneField && applies && w.claim(warningKey{t.topic, twins[0].Name, "twins"}) {
 			warnings = append(warnings, t.twinsWarning(twins))
 		}
 	}
@@ -56,9 +58,7 @@ func (t *loadedTable) twinsWarning(twins []typedcolumns.Column) string {
 	problem := fmt.Sprintf("the fields %s %s, and have the separate columns %s",
 		strings.Join(fields, " and "), difference, strings.Join(columns, " and "))
 	cure := fmt.Sprintf("if they mean the same, write coalesce(%s)", strings.Join(columns, ", "))
-
-	// An auto table has twins only if a record had both spellings, and a schema's fields always keep their columns.
-	if inCase && !t.auto && !slices.ContainsFunc(twins, typedcolumns.Column.FromSchema) {
+	if inCase {
 		cure += fmt.Sprintf(", or join them with 'korvet tables convert %s'", t.topic)
 	}
 	return t.warning(problem, cure)

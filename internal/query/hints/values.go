@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
-	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
@@ -23,7 +22,7 @@ func (w *Tables) aboutValues(t *loadedTable) (warnings []string) {
 	_ = json.Unmarshal([]byte(t.properties[notices.Property]), &list) // Most tables lack the property.
 
 	for _, n := range list {
-		applies := !t.complete || t.touches(n)
+		applies := n.Refuses == "" && (!t.complete || t.touches(n)) // Package flaws has the others.
 		if applies && w.claim(warningKey{t.topic, n.Column, n.Reason}) {
 			warnings = append(warnings, t.warning(n.Message, n.Fix))
 		}
@@ -37,10 +36,6 @@ func (t *loadedTable) warning(problem, cure string) string {
 
 // touches reports whether a notice can affect the statements' results.
 func (t *loadedTable) touches(n notices.Notice) bool {
-	if ofKey, isUnfilled := n.UnfilledPart(); isUnfilled {
-		return t.readsTypedColumn(ofKey)
-	}
-
 	uses := t.reading.Uses(n.Column)
 	switch n.Reason {
 	case notices.DatesAsText:
@@ -55,14 +50,6 @@ func (t *loadedTable) touches(n notices.Notice) bool {
 
 	readsColumn := n.Column == "" || t.script.NamesColumn(n.Column) || t.script.ReadsAllColumns()
 	return t.script.Mentions(t.name) && readsColumn
-}
-
-// readsTypedColumn reports whether the statements read a column that is filled from keys, or else one from values.
-func (t *loadedTable) readsTypedColumn(ofKey bool) bool {
-	return slices.ContainsFunc(t.columns, func(c typedcolumns.Column) bool {
-		isRead := t.reading.AllColumns || len(t.reading.Uses(c.Name)) > 0
-		return isRead && (c.Source == typedcolumns.Key) == ofKey
-	})
 }
 
 // misreadsTimes reports whether a use treats text as a time. It then fails, or compares characters.

@@ -47,6 +47,22 @@ func (s Script) NamesColumn(name string) bool {
 	})
 }
 
+// Renames reports whether a column's name is followed by an alias, under which a Reading loses sight of it.
+func (s Script) Renames(name string) bool {
+	return s.contains(func(tokens statement, i int) bool {
+		isRenamed := tokens.at(i+1).is("as") || tokens.isBareAlias(i+1)
+		return strings.EqualFold(tokens[i].text, name) && tokens.namesColumn(i) && isRenamed
+	})
+}
+
+// Spells is NamesColumn for a name in exactly that case.
+func (s Script) Spells(name string) bool {
+	return s.contains(func(tokens statement, i int) bool {
+		written := s.source[tokens[i].start:tokens[i].end]
+		return (written == name || written == Identifier(name)) && tokens.namesColumn(i)
+	})
+}
+
 func (s statement) namesColumn(i int) bool {
 	t := s[i]
 	before, after := s.at(i-1), s.at(i+1)

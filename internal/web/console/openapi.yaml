@@ -374,6 +374,7 @@ components:
       type: object
     InspectUnfilled:
       properties:
+        choices: {items: {$ref: '#/components/schemas/NoticesChoice'}, type: array}
         fix: {type: string}
         message: {type: string}
         reason: {type: string}
@@ -518,6 +519,7 @@ components:
       type: object
     NewTopic:
       properties:
+        append_configs: {additionalProperties: {type: string}, description: Adds entries to the lists of settings. Only for an existing topic., nullable: true, type: object}
         configs: {additionalProperties: {nullable: true, type: string}, nullable: true, type: object}
         partitions: {type: integer}
         table: {description: 'Adds the settings of a table: auto, json, schema, debezium, debezium-flat or raw.', type: string}
@@ -529,14 +531,25 @@ components:
         user: {type: string}
         validate_only: {description: 'Only parse and check the request, and change nothing.', type: boolean}
       type: object
+    NoticesChoice:
+      properties:
+        command: {description: Does that., type: string}
+        effect: {description: 'What it does, as a phrase that follows ''to''.', type: string}
+        entry: {description: To be appended to the setting's list., type: string}
+        setting: {type: string}
+      type: object
     NoticesNotice:
       properties:
+        choices: {description: The changes of settings that each end the refusal., items: {$ref: '#/components/schemas/NoticesChoice'}, type: array}
         column: {type: string}
+        example: {description: One such record. Only queries get it., type: string}
         fix: {type: string}
         message: {type: string}
+        path: {description: 'From the column to a nested field, as in .element.price.', type: string}
         reason: {type: string}
+        refuses: {description: 'The queries that korvet''s SQL refuses: computing, ordering or all.', type: string}
         values: {description: 'How many such values the data files have, including deleted rows.', format: int64, type: integer}
-        warning: {description: An ordinary query can give a wrong result., type: boolean}
+        warning: {description: 'An ordinary query fails, or gives a wrong result in another engine.', type: boolean}
       type: object
     OpenTransaction:
       properties:
@@ -898,6 +911,7 @@ components:
       type: object
     TopicChange:
       properties:
+        append_configs: {additionalProperties: {type: string}, description: Adds entries to the lists of settings. Only for an existing topic., nullable: true, type: object}
         configs: {additionalProperties: {nullable: true, type: string}, nullable: true, type: object}
         partitions: {type: integer}
         table: {description: 'Adds the settings of a table: auto, json, schema, debezium, debezium-flat or raw.', type: string}

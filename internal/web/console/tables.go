@@ -158,6 +158,18 @@ func (d *tableDetail) AwaitsFirstCopy() bool {
 	return onSchedule && hasBacklog && t.Files == 0
 }
 
+// offer is what the page shows of some choices.
+type offer struct {
+	Topic     string
+	List      []notices.Choice
+	MayChoose bool
+}
+
+// Offer returns the data of the template choices.
+func (d *tableDetail) Offer(list []notices.Choice, mayChoose bool) offer {
+	return offer{d.Topic.Name, list, mayChoose}
+}
+
 type snapshot struct {
 	ID        string `json:"id"` // too large for JavaScript's numbers
 	AtMs      int64  `json:"at"`
@@ -171,15 +183,20 @@ type snapshot struct {
 // tablePage has a new table's records copied at once, so that its sizes and hints need not wait for the target lag.
 func tablePage(q *request) (*tableDetail, error) {
 	d, err := getTable(q)
-	if err != nil || !d.AwaitsFirstCopy() {
-		return d, err
+	if err != nil {
+		return nil, err
 	}
-
 	topic, err := q.topic(acl.Read)
 	if err != nil {
 		return nil, err
 	}
-	_ = q.RequestCopy(q.ctx, topic) // The page's next refresh repeats it, and the target lag holds in any case.
+
+	if d.AwaitsFirstCopy() {
+		_ = q.RequestCopy(q.ctx, topic) // The page's next refresh repeats it, and the target lag holds in any case.
+	}
+	if d.Table.Totals != nil && d.Table.Totals.Lag > 0 && topic.Config.RemoteTypedColumns {
+		d.Notices = append(d.Notices, q.uncopiedRefusals(topic, d)...)
+	}
 	return d, nil
 }
 
@@ -201,11 +218,11 @@ func getTable(q *request) (*tableDetail, error) {
 	usage, err := q.usage([]*metadata.Topic{topic}, tables)
 	d := &tableDetail{
 		Topic: q.summarize(topic, nil), Table: q.summarizeTable(t, topic, usage[topic.Name]), Location: t.Location,
-		Columns: append([]inspect.Column{}, t.Columns()...), Unfilled: t.Unfilled(), Hints: t.Hints(),
+		Columns: append([]inspect.Column{}, t.Columns()...), Unfilled: t.Unfilled(topic), Hints: t.Hints(),
 		Snippets: q.snippets(t.Name, t.Location), Warning: q.warning(cmp.Or(err, reasonsErr)),
 	}
 	d.Table.Stale = reasons[topic.ID]
-	d.Notices = t.Notices()
+	d.Notices = t.Notices(topic)
 	d.Clustering = t.Clustering()
 	d.Version = rowsVersion(t, usage[topic.Name])
 	d.Kind = topics.TableKind(&topic.Config)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
@@ -58,4 +59,32 @@ func (q *request) loadView(ctx context.Context, topic *metadata.Topic) (*overlay
 		return nil, errNoTable(topic)
 	}
 	return q.Live.Load(ctx, entry)
+}
+
+// uncopiedRefusals returns the notices that refuse queries only because of records which are not yet copied. The page does
+// without them if the live table cannot be read.
+func (q *request) uncopiedRefusals(topic *metadata.Topic, copied *tableDetail) (list []notices.Notice) {
+	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
+	defer cancel()
+	view, err := q.loadView(ctx, topic)
+	if err != nil {
+		return nil
+	}
+
+	shown := map[string]bool{}
+	for _, n := range copied.Notices {
+		shown[n.Key()] = true
+	}
+	for _, u := range copied.Unfilled {
+		shown[notices.Notice{Reason: u.Reason}.Key()] = true
+	}
+
+	facts := *view.Difference.Facts
+	facts.Accepted = topic.Config.AcceptedMisfits()
+	for _, n := range facts.Warnings() {
+		if n.Refuses != "" && !shown[n.Key()] {
+			list = append(list, n)
+		}
+	}
+	return list
 }

@@ -166,6 +166,7 @@ func getTopic(q *request) (*topicDetail, error) {
 type topicChange struct {
 	Partitions int32              `json:"partitions,omitempty"`
 	Configs    map[string]*string `json:"configs,omitempty"`
+	Append     map[string]string  `json:"append_configs,omitempty" doc:"Adds entries to the lists of settings. Only for an existing topic."`
 	Table      string             `json:"table,omitempty" doc:"Adds the settings of a table: auto, json, schema, debezium, debezium-flat or raw."`
 }
 
@@ -206,6 +207,10 @@ func (c changedTopic) withBrokerWarning() changedTopic {
 }
 
 func createTopic(q *request, t newTopic) (c changedTopic, err error) {
+	if len(t.Append) > 0 {
+		return c, invalid("a new topic has no settings to append to: send configs")
+	}
+
 	o := topics.CreateOptions{Partitions: t.Partitions, ReplicationFactor: -1}
 	o.Configs, c.Warnings, err = t.settings()
 	if err != nil {
@@ -216,7 +221,7 @@ func createTopic(q *request, t newTopic) (c changedTopic, err error) {
 }
 
 func alterTopic(q *request, change topicChange) (c changedTopic, err error) {
-	if change.Partitions == 0 && len(change.Configs) == 0 && change.Table == "" {
+	if change.Partitions == 0 && len(change.Configs)+len(change.Append) == 0 && change.Table == "" {
 		return c, invalid("nothing to change: send partitions, configs or table")
 	}
 	change.Configs, c.Warnings, err = change.settings()
@@ -230,6 +235,9 @@ func alterTopic(q *request, change topicChange) (c changedTopic, err error) {
 			op = kadm.DeleteConfig
 		}
 		o.Configs = append(o.Configs, kadm.AlterConfig{Op: op, Name: name, Value: value})
+	}
+	for name, entries := range change.Append {
+		o.Configs = append(o.Configs, kadm.AlterConfig{Op: kadm.AppendConfig, Name: name, Value: &entries})
 	}
 	names := []string{q.http.PathValue("topic")}
 	if change.Partitions > 0 {

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/validate"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -49,6 +51,8 @@ type Settings struct {
 	Revalidate func(context.Context)
 	// Live returns the live tables. It is called only once there is a remote tier. Nil turns their namespace off.
 	Live func() LiveTables
+	// Topic finds a table's topic, whose settings say which misfits its queries accept. It may be nil.
+	Topic func(context.Context, uuid.UUID) (*metadata.Topic, error)
 	// Audit gets the commits and the refusals. It may be nil.
 	Audit *audit.Log
 }

@@ -81,7 +81,12 @@ func (c *Catalog) loadLive(q *call) error {
 	if err != nil {
 		return err
 	}
-	return c.writeTable(q, entry, view.Location, c.liveMetadata(q, entry, view))
+
+	raw, err := c.liveMetadata(q, entry, view)
+	if err != nil {
+		return err
+	}
+	return c.writeTable(q, entry, view.Location, raw)
 }
 
 // refuseLiveCommit is the response to every commit in the live namespace.

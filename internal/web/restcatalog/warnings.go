@@ -3,17 +3,16 @@ package restcatalog
 import (
 	"context"
 	"encoding/json"
-	"time"
+	"fmt"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/query/caveats"
 )
-
-// warningsTimeout is how long a query may wait for the warnings about one table.
-const warningsTimeout = 5 * time.Second
 
 // showsWarnings reports whether a request is from korvet sql or the query API. Other engines would ignore warnings, so
 // they do not wait for them.
@@ -22,15 +21,14 @@ func (q *call) showsWarnings() bool {
 }
 
 // liveMetadata returns the metadata of a live table, with all warnings if the client shows them.
-func (c *Catalog) liveMetadata(q *call, entry metadata.Table, view *overlay.View) []byte {
+func (c *Catalog) liveMetadata(q *call, entry metadata.Table, view *overlay.View) ([]byte, error) {
 	if !q.showsWarnings() {
-		return view.Metadata
+		return view.Metadata, nil
 	}
 
 	s, err := c.tier().Table(entry).Remembered(q.r.Context()) // The view was just built on it.
 	if err != nil {
-		c.logNoWarnings(q, entry, err)
-		return view.Metadata
+		return nil, err
 	}
 	return c.withWarnings(q, entry, s, &view.Difference, view.Metadata)
 }
@@ -45,37 +43,43 @@ func (c *Catalog) copiedMetadata(q *call, entry metadata.Table, s *tables.State)
 	if err != nil {
 		return nil, err
 	}
-	return c.withWarnings(q, entry, s, nil, raw), nil
+	return c.withWarnings(q, entry, s, nil, raw)
 }
 
-// withWarnings extends notices.Property in a table's metadata. A failure costs the query only its warnings.
-func (c *Catalog) withWarnings(q *call, entry metadata.Table, s *tables.State, view *overlay.Difference, raw []byte) []byte {
-	ctx, cancel := context.WithTimeout(q.r.Context(), warningsTimeout)
-	defer cancel()
+// withWarnings sets notices.Property in a table's metadata. A query must not run without it, since it says which queries
+// would give a wrong answer.
+func (c *Catalog) withWarnings(
+	q *call, entry metadata.Table, s *tables.State, view *overlay.Difference, raw []byte,
+) ([]byte, error) {
+	ctx := q.r.Context()
+	r := caveats.Request{Table: c.tier().Table(entry), State: s, View: view, Examine: endpoint.Examined(q.r.Header)}
+	r.Skipped = func(err error) {
+		if ctx.Err() == nil {
+			c.log.Warn("cannot find all warnings for a query", "topic", entry.Topic, "error", err)
+		}
+	}
+	if topic := c.topicOf(ctx, entry); topic != nil {
+		r.Format = typedcolumns.Format(topic.Config.ColumnFormat())
+		r.Accepted = topic.Config.AcceptedMisfits()
+	}
 
-	found, err := c.caveats.Warnings(ctx, c.tier().Table(entry), s, view)
+	found, err := c.caveats.Warnings(ctx, r)
 	if err != nil {
-		c.logNoWarnings(q, entry, err)
+		return nil, fmt.Errorf("check the values of table %s: %w", entry.Topic, err)
 	}
 	if len(found) == 0 {
-		return raw
+		return raw, nil
 	}
 
-	extended, err := withProperties(raw, func(properties map[string]string) {
-		var list []notices.Notice
-		_ = json.Unmarshal([]byte(properties[notices.Property]), &list) // Only a live table has the property.
-		text, _ := json.Marshal(append(list, found...))                 // This type always encodes.
-		properties[notices.Property] = string(text)
-	})
-	if err != nil {
-		c.logNoWarnings(q, entry, err)
-		return raw
-	}
-	return extended
+	text, _ := json.Marshal(found) // This type always encodes.
+	return withProperties(raw, func(properties map[string]string) { properties[notices.Property] = string(text) })
 }
 
-func (c *Catalog) logNoWarnings(q *call, entry metadata.Table, err error) {
-	if q.r.Context().Err() == nil {
-		c.log.Warn("cannot find all warnings for a query", "topic", entry.Topic, "error", err)
+// topicOf returns nil if a table's topic cannot be read. No misfits then count as accepted.
+func (c *Catalog) topicOf(ctx context.Context, entry metadata.Table) *metadata.Topic {
+	if c.settings.Topic == nil {
+		return nil
 	}
+	topic, _ := c.settings.Topic(ctx, entry.TopicID)
+	return topic
 }

@@ -9,3 +9,13 @@ func (f *File) AddUnfilledTo(sum *[typedcolumns.Reasons]int64) {
 		sum[reason] += tally[unfilledID+reason]
 	}
 }
+
+// Unfilled adds up the Unfilled counts of all data files.
+func (f *Files) Unfilled() (sum [typedcolumns.Reasons]int64) {
+	for file := range f.All() {
+		if file.Own() {
+			file.AddUnfilledTo(&sum)
+		}
+	}
+	return sum
+}

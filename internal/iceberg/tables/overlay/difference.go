@@ -6,6 +6,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
@@ -31,15 +32,16 @@ type Difference struct {
 	Snapshot int64                 // the id of the base's snapshot, or 0
 	Columns  []typedcolumns.Column // the view's typed columns, in the order of its schema
 	Added    []MixedFile
+	Facts    *notices.Table // without the topic's settings; nil if the view is Unchanged
 
 	removed map[string]bool        // by data file
 	hidden  map[string][]maskLayer // by data file
 }
 
 // difference returns the Difference of a view with some added files. The masks must have been written.
-func (o *Overlay) difference(added []MixedFile, columns []typedcolumns.Column, schema *iceberg.Schema) Difference {
+func (o *Overlay) difference(added []MixedFile, facts *notices.Table, schema *iceberg.Schema) Difference {
 	d := Difference{
-		Snapshot: o.base.Snapshot(), Columns: inSchemaOrder(columns, schema), Added: added,
+		Snapshot: o.base.Snapshot(), Columns: inSchemaOrder(facts.Columns, schema), Added: added, Facts: facts,
 		removed: map[string]bool{}, hidden: map[string][]maskLayer{},
 	}
 	for location := range o.removed {

@@ -27,12 +27,13 @@ type Overlay struct {
 	// mixed is the partition spec of added files. It has no fields, so that one file can hold all partitions.
 	mixed iceberg.PartitionSpec
 
-	files   *manifest.Files               // of base; nil until they are needed
-	misfits *typedcolumns.Misfits         // of base; likewise
-	indexed bool                          // the index holds no files of other snapshots
-	removed map[string][]iceberg.DataFile // by data file: it and its delete files
-	trimmed map[string]int64              // by data file: the offset below which its rows are hidden
-	masks   map[string]*mask              // by data file
+	files    *manifest.Files               // of base; nil until they are needed
+	misfits  *typedcolumns.Misfits         // of base; likewise
+	unfilled [typedcolumns.Reasons]int64   // of base, once misfits is set
+	indexed  bool                          // the index holds no files of other snapshots
+	removed  map[string][]iceberg.DataFile // by data file: it and its delete files
+	trimmed  map[string]int64              // by data file: the offset below which its rows are hidden
+	masks    map[string]*mask              // by data file
 
 	kept        []iceberg.ManifestFile // the manifests of base without the removed files
 	keptWithout int                    // how many files were removed when kept was made
@@ -116,6 +117,7 @@ func (o *Overlay) Misfits(ctx context.Context, added []MixedFile) (all typedcolu
 			return all, err
 		}
 		o.misfits = new(files.Misfits())
+		o.unfilled = files.Unfilled()
 	}
 
 	all.Add(o.misfits)

@@ -52,15 +52,14 @@ func (o *Overlay) View(
 	if len(incomplete) > 0 || slices.ContainsFunc(columns, typedcolumns.Column.IsPending) {
 		notices.SetBackfill(properties, incomplete)
 	}
-	if len(columns) > 0 {
-		if err := o.addWarnings(ctx, properties, added); err != nil {
-			return nil, err
-		}
+	facts, err := o.explain(ctx, added, columns)
+	if err != nil {
+		return nil, err
 	}
 
 	if len(added)+len(o.masks)+len(o.removed) == 0 && schema.ID == m.CurrentSchema().ID {
 		raw, err := o.encodeMetadata(schema, properties, m.CurrentSnapshot())
-		difference := o.difference(nil, columns, schema)
+		difference := o.difference(nil, facts, schema)
 		return &View{Location: o.base.MetadataLocation(), Metadata: raw, Difference: difference}, err
 	}
 
@@ -72,7 +71,7 @@ func (o *Overlay) View(
 	if err != nil {
 		return nil, fmt.Errorf("write snapshot: %w", err)
 	}
-	view.Difference = o.difference(added, columns, schema)
+	view.Difference = o.difference(added, facts, schema)
 	return view, nil
 }
 
@@ -211,21 +210,21 @@ func viewProperties(m table.Metadata) iceberg.Properties {
 	return properties
 }
 
-// addWarnings sets notices.Property for a view with some added files, if it has warnings.
-func (o *Overlay) addWarnings(ctx context.Context, properties iceberg.Properties, added []MixedFile) error {
-	all, err := o.Misfits(ctx, added)
-	if err != nil {
-		return err
-	}
-	list := o.base.Explain(all).Warnings()
-	if len(list) == 0 {
-		return nil
+// explain returns the facts about a view with some added files. Those can repeat the base's rows, which then count twice.
+func (o *Overlay) explain(ctx context.Context, added []MixedFile, columns []typedcolumns.Column) (*notices.Table, error) {
+	t := o.base.Explain(columns)
+	if len(columns) == 0 {
+		return t, nil
 	}
 
-	for i := range list {
-		list[i].Values = 0 // Added files can repeat the base's rows.
+	var err error
+	t.Misfits, err = o.Misfits(ctx, added)
+	if err != nil {
+		return nil, err
 	}
-	text, err := json.Marshal(list)
-	properties[notices.Property] = string(text)
-	return err
+	t.Unfilled = o.unfilled
+	for _, f := range added {
+		f.AddUnfilledTo(&t.Unfilled)
+	}
+	return t, nil
 }

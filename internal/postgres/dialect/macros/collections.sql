@@ -55,6 +55,9 @@ CREATE TEMP MACRO dialect_member(member) AS CASE
     ELSE dialect_step(member::VARCHAR) END;
 CREATE TEMP MACRO "->@"(document, member) AS json_extract(document, dialect_member(member));
 CREATE TEMP MACRO "->>@"(document, member) AS json_extract_string(document, dialect_member(member));
+-- A plain word or an index needs no quoting, and the query's plan then shows which field it reads.
+CREATE TEMP MACRO "->@@"(document, member) AS json_extract(document, member);
+CREATE TEMP MACRO "->>@@"(document, member) AS json_extract_string(document, member);
 
 -- Follows a list of keys and indexes. A pointer cannot count from the end of an array.
 CREATE TEMP MACRO dialect_follow(document, path) AS CASE

@@ -126,7 +126,7 @@ func (m *Maintainer) maintainFiles(
 		return "table", err
 	}
 	if settings.Merge.Typed {
-		if err := m.logWarnings(ctx, table, s, &topic.warnings); err != nil {
+		if err := m.logWarnings(ctx, table, s, job.Topic.Config.AcceptedMisfits(), &topic.warnings); err != nil {
 			return "table", err
 		}
 	}

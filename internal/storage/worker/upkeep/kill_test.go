@@ -22,6 +22,7 @@ import (
 type nopObserver struct{}
 
 func (nopObserver) TablesKept(_, _, _, _ map[string]int64) {}
+func (nopObserver) MisfitsOpen(map[string]int64)           {}
 func (nopObserver) UpkeepDone(string, int)                 {}
 func (nopObserver) UpkeepFailed(string)                    {}
 

@@ -61,6 +61,8 @@ type Observer interface {
 	// TablesKept reports each topic's number of snapshots, data files and delete files, and the bytes of its data
 	// files.
 	TablesKept(snapshots, files, deletes, bytes map[string]int64)
+	// MisfitsOpen reports how many kinds of misfits make korvet's SQL refuse queries of each topic's table.
+	MisfitsOpen(kinds map[string]int64)
 	// UpkeepDone counts the files that an operation removed or rewrote. operation is drop, trim, expire, reclaim,
 	// sweep, merge or compact.
 	UpkeepDone(operation string, files int)
@@ -245,6 +247,7 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 	exists := map[uuid.UUID]bool{}
 	snapshots, bytes := map[string]int64{}, map[string]int64{}
 	files, deletes := map[string]int64{}, map[string]int64{}
+	misfits := map[string]int64{}
 	shards := replicas.NewShards(m.Replicas, 1)
 	for i := range jobs {
 		job := &jobs[i]
@@ -286,6 +289,7 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 		files[name] = topic.files
 		deletes[name] = topic.deletes
 		bytes[name] = topic.bytes
+		misfits[name] = topic.warnings.refusing
 	}
 	for id := range m.topics {
 		if !exists[id] {
@@ -293,6 +297,7 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 		}
 	}
 	m.Observer.TablesKept(snapshots, files, deletes, bytes)
+	m.Observer.MisfitsOpen(misfits)
 	m.reportKeys(jobs)
 	m.maintainInTurn(ctx, ready)
 }

@@ -44,6 +44,7 @@ type tieredPart struct {
 
 func (p *tieredPart) TablesKept(_, files, _, _ map[string]int64) { p.kept = files }
 func (p *tieredPart) UpkeepDone(operation string, files int)     { p.done[operation] += files }
+func (p *tieredPart) MisfitsOpen(map[string]int64)               {}
 func (p *tieredPart) UpkeepFailed(string)                        { p.failed++ }
 func (p *tieredPart) SeekAppend(_ context.Context, _ partition.Ref, ms, from int64) (int64, error) {
 	for o := from; ; o++ {

@@ -40,6 +40,7 @@ type rig struct {
 }
 
 func (r *rig) TablesKept(_, _, _, _ map[string]int64) {}
+func (r *rig) MisfitsOpen(map[string]int64)           {}
 func (r *rig) UpkeepDone(operation string, files int) { r.done[operation] += files }
 func (r *rig) UpkeepFailed(string)                    { r.failures++ }
 

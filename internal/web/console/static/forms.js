@@ -54,6 +54,10 @@ const actions = {
     await call("PATCH", path, { configs });
     location.reload();
   },
+  async appendSetting(path, { setting, entry }) {
+    await call("PATCH", path, { append_configs: { [setting]: entry } });
+    location.reload();
+  },
   async addPartitions(path, { partitions }) {
     await call("PATCH", path, { partitions: Number(partitions) });
     location.reload();

@@ -1,0 +1,79 @@
+package notices
+
+import (
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+)
+
+// field is a column or a field nested in it. The zero value stands for the columns that a file's tally does not name.
+type field struct {
+	column *typedcolumns.Column
+	part   *datafile.Column // the column itself, or the nested field
+	name   string           // of the column in queries
+	path   string           // from there, as in .element.price
+}
+
+// fieldWithID returns false if the counts under an id no longer describe what queries read.
+func (t *Table) fieldWithID(id int) (f field, exists bool) {
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		c.Visit(func(part *datafile.Column, path string) {
+			if part.ID == id && t.isRead(c) {
+				f = t.fieldAt(c, part, path)
+			}
+		})
+	}
+	return f, f.column != nil || id == 0
+}
+
+func (t *Table) fieldAt(c *typedcolumns.Column, part *datafile.Column, path string) field {
+	f := field{column: c, part: part, name: c.Name, path: path}
+	if primary := find(t.Columns, c.Source, c.Field, typedcolumns.Primary); primary != nil {
+		f.name = primary.Name
+	}
+	return f
+}
+
+// isRead reports whether queries get a column's cells. While a backfill replaces a column, they read the earlier ones only
+// if those convert to the new type, and otherwise wait for it.
+func (t *Table) isRead(c *typedcolumns.Column) bool {
+	isOfField := func(r typedcolumns.Replacement) bool {
+		return r.Pending.Source == c.Source && r.Pending.Field == c.Field
+	}
+	i := slices.IndexFunc(t.Replacements, isOfField)
+	if i < 0 || c.IsPending() {
+		return c.Role != typedcolumns.Retired
+	}
+
+	r := t.Replacements[i]
+	return r.Converts && slices.ContainsFunc(r.Earlier, func(earlier typedcolumns.Column) bool { return earlier.ID == c.ID })
+}
+
+func (f field) isDeclared() bool { return f.column != nil && f.column.Declared() }
+
+// declarable returns the name under which a topic's settings can list the field, or "".
+func (f field) declarable() string {
+	if f.column == nil || !Declarable(*f.column) || !listable(f.column.Field+f.path) {
+		return ""
+	}
+	return f.column.Field + f.path
+}
+
+// FieldIDs returns the ids under which files count the misfits of a notice.
+func (t *Table) FieldIDs(n Notice) (ids []int) {
+	if n.Column == "" {
+		return []int{0}
+	}
+
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		c.Visit(func(part *datafile.Column, path string) {
+			if path == n.Path && t.isRead(c) && t.fieldAt(c, part, path).name == n.Column {
+				ids = append(ids, part.ID)
+			}
+		})
+	}
+	return ids
+}

@@ -1,0 +1,91 @@
+package engine
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
+	"github.com/korvet-io/korvet/internal/query/flaws"
+	"github.com/korvet-io/korvet/internal/query/lineage"
+	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+)
+
+// maxPlanBytes bounds a serialized plan, which repeats the type of a nested column wherever that is used.
+const maxPlanBytes = 32 << 20
+
+// judge refuses or guards a loaded table whose flaws would make the query's answer wrong. urlPath is that of DuckDB's
+// request, and request the one that the catalog has answered.
+func (r *relay) judge(v *visit, urlPath string, request *http.Request, response *heldResponse) error {
+	name, isTable := catalogrelay.TableOf(urlPath)
+	if !isTable || response.status != http.StatusOK || v.onlyLists(name) {
+		return nil
+	}
+
+	body, err := v.flaws.Judge(urlPath, slices.Clone(response.Bytes()), func(keys []string) ([]byte, error) {
+		again := request.Clone(request.Context())
+		endpoint.Examine(again.Header, keys)
+		examined := &heldResponse{header: http.Header{}, status: http.StatusOK}
+		r.catalog.ServeHTTP(examined, again)
+		if examined.status != http.StatusOK {
+			return nil, failure(Unavailable, "%s", catalogrelay.ErrorMessage(examined.Bytes()))
+		}
+		return examined.Bytes(), nil
+	})
+	if refusal, isRefused := errors.AsType[*flaws.Refusal](err); isRefused {
+		return &Error{Kind: Invalid, Message: refusal.Error(), Exception: WrongAnswer}
+	}
+	if err == nil {
+		response.replace(body)
+	}
+	return err
+}
+
+// WrongAnswer is the Exception of a query that is refused because of a table's values.
+const WrongAnswer = "Wrong Answer"
+
+// bindChecked binds the query until each of its tables has been judged. That takes a plan if one has flaws.
+func (x *execution) bindChecked() ([]result.Column, error) {
+	for {
+		columns, err := x.bindWithViews()
+		if err != nil || !x.visit.flaws.NeedsPlan() {
+			return columns, err
+		}
+		if err := x.planOnStandIns(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// planOnStandIns ends the query's transaction, and begins another, in which DuckDB loads the tables again.
+func (x *execution) planOnStandIns() error {
+	namespace := x.settings.Namespace
+	schema := x.job.schema(namespace)
+	x.session.detach(namespace)
+	x.visit.views.Clear()
+
+	standIns := x.visit.flaws.StandIns(sqltext.CatalogAlias(namespace), schema)
+	if err := x.session.do("create stand-ins", standIns+"BEGIN;"); err != nil {
+		return err
+	}
+
+	// The subquery keeps a plan that is too large from ending the session.
+	rows, err := x.session.exchange(fmt.Sprintf("SELECT json_array(plan) FROM (SELECT %s AS plan) WHERE strlen(plan) < %d;",
+		lineage.PlanExpression(sqltext.Read(x.statement.sql).ForPlanning()), maxPlanBytes), 2*maxPlanBytes)
+	if _, isException := errors.AsType[*exception](err); err != nil && !isException {
+		return err
+	}
+
+	var plan []byte
+	if len(rows) == 1 {
+		plan = bytes.TrimSuffix(bytes.TrimPrefix(rows[0], []byte("[")), []byte("]"))
+	}
+	x.visit.flaws.SetPlan(plan)
+
+	x.session.detach(namespace)
+	return x.session.attach(namespace, schema)
+}

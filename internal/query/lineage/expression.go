@@ -1,0 +1,137 @@
+package lineage
+
+import (
+	"slices"
+	"strings"
+)
+
+func (a *analysis) expressions(list []node, input []value) []value {
+	values := make([]value, len(list))
+	for i, e := range list {
+		values[i] = a.expression(e, input)
+	}
+	return values
+}
+
+// expression notes what an expression does with its input, and returns where its own value comes from.
+func (a *analysis) expression(e node, input []value) value {
+	switch e.class() {
+	case "BOUND_REF":
+		return a.at(input, e.number("index"))
+	case "BOUND_COLUMN_REF": // DuckDB does not number the references below a table function.
+		binding := e.child("binding")
+		return a.at(a.bound[binding.number("table_index")], binding.number("column_index"))
+	case "BOUND_UNNEST":
+		return a.entryOf(a.expression(e.child("child"), input), "element")
+	case "BOUND_COMPARISON":
+		a.compare(e.text("type"), a.expression(e.child("left"), input), a.expression(e.child("right"), input))
+		return nil
+	case "BOUND_BETWEEN":
+		a.use(a.computeAll(e, input), Ordered)
+		return nil
+	case "BOUND_CAST":
+		return a.cast(e, input)
+	case "BOUND_OPERATOR", "BOUND_FUNCTION", "BOUND_AGGREGATE", "BOUND_WINDOW":
+		return a.call(e, input)
+	}
+	return derive(e, a.computeAll(e, input))
+}
+
+// entryOf returns an entry of a list or a map, which the query therefore needs to have all its entries.
+func (a *analysis) entryOf(container value, step string) value {
+	a.use(container, Tested)
+	return container.member(step)
+}
+
+// compute notes that a query depends on a value. DuckDB groups a subquery by its outer columns, which the query's author
+// has not asked for, so those count only where an expression uses them.
+func (a *analysis) compute(v value) {
+	a.use(slices.DeleteFunc(slices.Clone(v), func(o origin) bool { return o.correlated }), Computed)
+}
+
+func (a *analysis) compare(comparison string, left, right value) {
+	isSame := func(l, r origin) bool {
+		joinsSubquery := l.correlated || r.correlated
+		l.correlated = r.correlated
+		return joinsSubquery && l == r
+	}
+	if comparison == "COMPARE_NOT_DISTINCT_FROM" && slices.EqualFunc(left, right, isSame) {
+		return
+	}
+
+	a.use(merge(left, right), Computed)
+	if strings.Contains(comparison, "THAN") {
+		a.use(merge(left, right), Ordered)
+	}
+}
+
+func (a *analysis) cast(e node, input []value) value {
+	from := a.expression(e.child("child"), input)
+	if e.isJSON() && isNested(e.child("child").typeID()) {
+		return from
+	}
+
+	a.use(from, Computed)
+	if e.child("child").typeID() == "BLOB" && e.typeID() == "VARCHAR" {
+		a.use(from, AsText)
+	}
+	return derive(e, from)
+}
+
+// derive returns the value of an expression that has computed with some others. Only text, and what can hold text, keeps
+// its origins: max(trim(price)) orders the text of price, and max(price::DOUBLE) does not.
+func derive(e node, from value) value {
+	if !slices.Contains([]string{"VARCHAR", "LIST", "ARRAY", "STRUCT", "MAP", "UNION", "VARIANT"}, e.typeID()) {
+		return nil
+	}
+	return from.with(func(o *origin) {
+		o.derived = true
+		o.correlated = false
+	})
+}
+
+// computeAll notes that a query computes with every expression in a node, and returns their values together. It leaves out
+// an operator's inputs, and some other members.
+func (a *analysis) computeAll(n node, input []value, except ...string) (all value) {
+	for key, member := range n {
+		isInput := key == "children" && n.class() == ""
+		isType := key == "return_type" || key == "arguments"
+		hasOwnScope := key == "function_data" // as a lambda has
+		if !isInput && !isType && !hasOwnScope && !slices.Contains(except, key) {
+			all = merge(all, a.computeIn(key, member, input))
+		}
+	}
+	return all
+}
+
+// computeIn is computeAll for one member.
+func (a *analysis) computeIn(key string, member any, input []value) (all value) {
+	switch member := member.(type) {
+	case []any:
+		for _, item := range member {
+			all = merge(all, a.computeIn(key, item, input))
+		}
+	case map[string]any:
+		all = a.computeObject(key, member, input)
+	}
+
+	if key == "orders" || key == "arg_orders" {
+		a.use(all, Ordered)
+		return nil // The keys of an order are no part of a result.
+	}
+	return all
+}
+
+func (a *analysis) computeObject(key string, n node, input []value) value {
+	if n.class() == "" {
+		return a.computeAll(n, input)
+	}
+
+	v := a.expression(n, input)
+	if key == "partitions" || key == "distinct_targets" {
+		a.compute(v)
+		return nil
+	}
+	a.use(v, Computed)
+	return v
+}

@@ -134,12 +134,16 @@ func (w *world) checkLiveTable() error {
 		}
 	}
 	w.done.UpkeepDone("live", 1)
+	latest, err := w.latestInEachPartition()
+	if err != nil {
+		return err
+	}
 	return w.each(func(i int) error {
 		inLog, err := w.checkLiveHistory(rows[int32(i)])
 		if err != nil {
 			return err
 		}
-		return w.checkLiveRows(inLog)
+		return w.checkLiveRows(inLog, latest)
 	})
 }
 
@@ -173,7 +177,7 @@ func viewRows(view *overlay.View) (map[int32][]Record, error) {
 }
 
 // checkLiveRows checks that a partition's rows are the log's records, or the newest of each key if it is compacted.
-func (w *world) checkLiveRows(rows []Record) error {
+func (w *world) checkLiveRows(rows []Record, latest latestRecords) error {
 	newest := w.log.newestBelow(w.log.End)
 	excluded := func(r *Record) bool {
 		compacted := w.topic.Config.Compact && (r.Value == nil || superseded(r, newest))
@@ -188,7 +192,7 @@ func (w *world) checkLiveRows(rows []Record) error {
 			return fmt.Errorf("the live table has offset %d twice", row.Offset)
 		case row.Offset < w.log.Start:
 			return fmt.Errorf("the log starts at %d, and the live table has\n  %v", w.log.Start, row)
-		case r == nil || excluded(r):
+		case r == nil || excluded(r) || latest.hide(w.ref.Partition, r, false):
 			return fmt.Errorf("the live table has a record that is not current:\n  %v", row)
 		}
 		if err := r.same(row); err != nil || row.AppendMs != r.AppendMs {
@@ -197,7 +201,8 @@ func (w *world) checkLiveRows(rows []Record) error {
 		shown[row.Offset] = true
 	}
 	for i := range w.log.Records {
-		if r := &w.log.Records[i]; !shown[r.Offset] && !r.Ghost && !excluded(r) {
+		r := &w.log.Records[i]
+		if !shown[r.Offset] && !r.Ghost && !excluded(r) && !latest.hide(w.ref.Partition, r, true) {
 			return fmt.Errorf("the live table lacks\n  %v", r)
 		}
 	}

@@ -1,11 +1,11 @@
 package keyroute
 
 import (
-	"hash/crc32"
-	"hash/fnv"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/record/keyhash"
 )
 
 const (
@@ -29,17 +29,10 @@ type candidate struct {
 }
 
 func newHashVotes(partitions int) *hashVotes {
-	librdkafka := kgo.SaramaHasher(crc32.ChecksumIEEE) // Despite its name, kgo documents it for this use.
-	sarama := kgo.SaramaCompatHasher(func(key []byte) uint32 {
-		h := fnv.New32a()
-		_, _ = h.Write(key) // It never fails.
-		return h.Sum32()
-	})
-
 	return &hashVotes{partitions: partitions, candidates: []candidate{
-		{hash: JavaHash()},
-		{hash: librdkafka, evidenceBits: minEvidenceBits},
-		{hash: sarama, evidenceBits: minEvidenceBits},
+		{hash: keyhash.Java},
+		{hash: keyhash.Librdkafka, evidenceBits: minEvidenceBits},
+		{hash: keyhash.Sarama, evidenceBits: minEvidenceBits},
 	}}
 }
 

@@ -34,8 +34,9 @@ type Router struct {
 func New(ctx context.Context, client *kgo.Client, o Options) *Router {
 	router := newRouter(o)
 	if err := router.scan(ctx, client); err != nil && ctx.Err() == nil {
-		o.Warn("unread keys", fmt.Sprintf("the search for the keys' partitions failed: %v. A record does not replace or "+
-			"delete its key in another partition, so name the partition if you know it", err))
+		o.Warn("unread keys", fmt.Sprintf("the search for the keys' partitions failed: %v. For consumers and the copied "+
+			"table, a record does not replace or delete its key in another partition, so name the partition if you "+
+			"know it", err))
 	}
 	return router
 }

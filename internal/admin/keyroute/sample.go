@@ -15,13 +15,7 @@ const sampleBytes = 16 << 20
 
 var errUnknownHash = errors.New("the topic's keys do not show which partitioner its producers use")
 
-// JavaHash returns the partition that Java's producer and messages.Partitioner choose for a key.
-func JavaHash() kgo.PartitionerHasher {
-	byMurmur2 := kgo.StickyKeyPartitioner(nil).ForTopic("")
-	return func(key []byte, n int) int { return byMurmur2.Partition(&kgo.Record{Key: key}, n) }
-}
-
-// SampleHash returns the hash that has placed a topic's first keys, or JavaHash if it has none. It is for writers that
+// SampleHash returns the hash that has placed a topic's first keys, or Java's if it has none. It is for writers that
 // cannot afford a Router. If ctx ends, it judges by the keys that it has read.
 func SampleHash(ctx context.Context, client *kgo.Client, topic string, partitions int) (kgo.PartitionerHasher, error) {
 	sample := newRouter(Options{Topic: topic, Partitions: partitions})

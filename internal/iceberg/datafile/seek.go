@@ -1,14 +1,12 @@
 package datafile
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sort"
 )
 
-// Place identifies the row that a seek by time found.
+// Place is where a row is, and when its record was written.
 type Place struct {
 	Offset, Position    int64
 	Timestamp, AppendMs int64 // of the record, ms
@@ -99,33 +97,16 @@ func (f *File) seekStretch(
 }
 
 // seek searches the file positions [from, to).
-func (g *group) seek(ctx context.Context, src Source, s Seek, by int, from, to int64) (*Place, error) {
-	var list []span
-	var columns [3]column
-	for _, i := range []int{offsetColumn, timestampColumn, appendTimeColumn} {
-		list = g.chunks[i].spans(list, from-g.first, to-g.first)
-	}
-	slices.SortFunc(list, func(a, b span) int { return cmp.Compare(a.from, b.from) })
-	parts, err := fetch(ctx, src, list, scanBytes)
-	if err != nil {
-		return nil, err
-	}
-	for i := range columns {
-		if err := columns[i].begin(g.chunks[offsetColumn+i], parts, from-g.first, to-g.first); err != nil {
-			return nil, err
+func (g *group) seek(ctx context.Context, src Source, s Seek, by int, from, to int64) (found *Place, _ error) {
+	err := g.eachPlace(ctx, src, from, to, func(p Place) bool {
+		ms := p.Timestamp
+		if by == appendTimeColumn {
+			ms = p.AppendMs
 		}
-	}
-	for at := from; at < to; at++ {
-		var v [3]int64
-		for i := range columns {
-			if err := columns[i].ready(); err != nil {
-				return nil, err
-			}
-			v[i] = columns[i].int()
+		if p.Offset >= s.Offset && ms >= s.Ms && !s.Deleted.Has(p.Position) {
+			found = new(p)
 		}
-		if v[0] >= s.Offset && Millis(v[by-offsetColumn]) >= s.Ms && !s.Deleted.Has(at) {
-			return &Place{Offset: v[0], Position: at, Timestamp: Millis(v[1]), AppendMs: Millis(v[2])}, nil
-		}
-	}
-	return nil, nil
+		return found == nil
+	})
+	return found, err
 }

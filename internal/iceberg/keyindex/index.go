@@ -159,12 +159,18 @@ type File struct {
 
 // Find returns the ascending positions of a file's rows whose keys are in a set.
 func (t Table) Find(ctx context.Context, f File, keys *Set) (found []int64, err error) {
+	err = t.Match(ctx, f, keys, func(position int64, _ int) { found = append(found, position) })
+	return found, err
+}
+
+// Match calls do for the rows that Find returns, with the number of each one's key in the set.
+func (t Table) Match(ctx context.Context, f File, keys *Set, do func(position int64, number int)) error {
 	if keys.Len() == 0 {
-		return nil, nil
+		return nil
 	}
 	e := t.get(entryKey{location: f.Location})
 	if e == nil {
-		return t.scan(ctx, f, keys)
+		return t.scan(ctx, f, keys, do)
 	}
 	var candidates []int64
 	keys.candidates(e.fingerprints, func(position int) {
@@ -172,19 +178,18 @@ func (t Table) Find(ctx context.Context, f File, keys *Set) (found []int64, err 
 			candidates = append(candidates, int64(position))
 		}
 	})
-	err = e.file.KeysAt(ctx, f.Source, candidates, func(position int64, key []byte) {
-		if keys.has(e.fingerprints[position], key) {
-			found = append(found, position)
+	return e.file.KeysAt(ctx, f.Source, candidates, func(position int64, key []byte) {
+		if number, found := keys.match(e.fingerprints[position], key); found {
+			do(position, number)
 		}
 	})
-	return found, err
 }
 
-// scan is Find for a file that is not cached. It caches the file if there is room.
-func (t Table) scan(ctx context.Context, f File, keys *Set) (found []int64, err error) {
+// scan is Match for a file that is not cached. It caches the file if there is room.
+func (t Table) scan(ctx context.Context, f File, keys *Set, do func(position int64, number int)) error {
 	file, err := datafile.Open(ctx, f.Source, f.Bytes)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var fingerprints []uint32
 	if rows := file.Rows(); rows >= 0 && rows < 1<<32 && t.hasRoom(4*rows+file.Weight()) {
@@ -195,13 +200,13 @@ func (t Table) scan(ctx context.Context, f File, keys *Set) (found []int64, err 
 		if fingerprints != nil {
 			fingerprints = append(fingerprints, value)
 		}
-		if keys.has(value, key) && !f.Deleted.Has(position) {
-			found = append(found, position)
+		if number, found := keys.match(value, key); found && !f.Deleted.Has(position) {
+			do(position, number)
 		}
 	})
 	if err == nil && fingerprints != nil {
 		bytes := 4*int64(cap(fingerprints)) + file.Weight() + int64(len(f.Location))
 		t.put(entryKey{location: f.Location}, &entry{bytes: bytes, file: file, fingerprints: fingerprints})
 	}
-	return found, err
+	return err
 }

@@ -42,7 +42,8 @@ func (s *Set) Put(key []byte, row Row) (previous Row, replaced bool) {
 		s.grow()
 	}
 	f := fingerprint(key)
-	if e := s.find(f, key); e != nil {
+	if number, found := s.find(f, key); found {
+		e := &s.entries[number]
 		previous, e.row = e.row, row
 		return previous, true
 	}
@@ -53,7 +54,23 @@ func (s *Set) Put(key []byte, row Row) (previous Row, replaced bool) {
 }
 
 // Has reports whether the set holds a key.
-func (s *Set) Has(key []byte) bool { return s.Len() > 0 && s.has(fingerprint(key), key) }
+func (s *Set) Has(key []byte) bool {
+	_, found := s.Number(key)
+	return found
+}
+
+// Number returns how many keys the set had when a key was first put.
+func (s *Set) Number(key []byte) (number int, found bool) {
+	if s.Len() == 0 {
+		return 0, false
+	}
+	return s.match(fingerprint(key), key)
+}
+
+// At returns the key with a number, and its row. The caller must not modify the key.
+func (s *Set) At(number int) (key []byte, row Row) {
+	return s.key(uint32(number)), s.entries[number].row
+}
 
 // Len returns the number of keys.
 func (s *Set) Len() int { return len(s.entries) }
@@ -79,26 +96,34 @@ func (s *Set) link(f, number uint32) {
 	s.filter[f>>6&uint32(len(s.filter)-1)] |= 1 << (f & 63)
 }
 
-// find returns the entry of a key with fingerprint f, or nil. The set must have slots.
-func (s *Set) find(f uint32, key []byte) *setEntry {
+// find returns the number of a key with fingerprint f. The set must have slots.
+func (s *Set) find(f uint32, key []byte) (number int, found bool) {
 	mask := uint32(len(s.slots) - 1)
 	for slot := f & mask; s.slots[slot] != 0; slot = (slot + 1) & mask {
 		if i := s.slots[slot] - 1; s.entries[i].fingerprint == f && bytes.Equal(s.key(i), key) {
-			return &s.entries[i]
+			return int(i), true
 		}
 	}
-	return nil
+	return 0, false
 }
 
 func (s *Set) key(i uint32) []byte {
+	if s.keys == nil { // Its only key is the empty one, which differs from null.
+		return []byte{}
+	}
 	if i == 0 {
 		return s.keys[:s.entries[0].keyEnd]
 	}
 	return s.keys[s.entries[i-1].keyEnd:s.entries[i].keyEnd]
 }
 
-// has reports whether the set holds a key with fingerprint f. A null key differs from the empty one.
-func (s *Set) has(f uint32, key []byte) bool { return key != nil && s.find(f, key) != nil }
+// match is find for a row's key, which may be null. That differs from the empty one.
+func (s *Set) match(f uint32, key []byte) (number int, found bool) {
+	if key == nil {
+		return 0, false
+	}
+	return s.find(f, key)
+}
 
 // candidates calls do with the indexes of the fingerprints that some key of the set has.
 func (s *Set) candidates(fingerprints []uint32, do func(index int)) {

@@ -37,9 +37,10 @@ type chunk struct {
 
 // run is a partition's records with offsets in [from, to).
 type run struct {
-	partition int32
-	from, to  int64
-	rows      []datafile.Row
+	partition  int32
+	from, to   int64
+	rows       []datafile.Row
+	tombstones []datafile.Row // of a compacted topic: the newest records that delete their keys
 }
 
 func (c *chunk) full() bool { return c.bytes.Load() >= c.limit }

@@ -102,6 +102,9 @@ func (j *job) prepare(ctx context.Context) error {
 	if err := j.completeRows(ctx, set.Columns()); err != nil {
 		return err
 	}
+	if err := j.findOutdated(ctx); err != nil {
+		return err
+	}
 
 	if t.replacesBase && slices.ContainsFunc(set.Columns(), typedcolumns.Column.IsPending) { // as the storage worker will widen the table
 		set = set.Promoted().Pruned(func(int) bool { return false })
@@ -170,6 +173,7 @@ func (j *job) replaceBase() {
 	t := j.tail
 	t.dropPieces(0)
 	t.replacesBase = true
+	t.split = nil
 	t.unfilled = nil
 	t.view = nil
 	for i := range t.parts {

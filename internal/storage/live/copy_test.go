@@ -135,7 +135,8 @@ func TestACopyChangesNoResult(t *testing.T) {
 
 			for range 3 {
 				for range 1 + random.IntN(5) {
-					send(pick(random, parts...), pick(random, "a=", "b=")+value(), "b="+value())
+					p := pick(random, parts...) // The table itself keeps a row for each partition of a key.
+					send(p, fmt.Sprint(p.Number, pick(random, "a=", "b="), value()), fmt.Sprint(p.Number, "b=", value()))
 					if random.IntN(3) == 0 {
 						r.askAll(pick(random, brokers...))
 					}

@@ -7,17 +7,18 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/splitkeys"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
 // A compacted topic's tail follows the rules of its table: within a partition, a key has the row of its newest record,
-// unless that deletes the key. Records without a key have none.
+// unless that deletes the key. Records without a key have none. Unlike the table, a view also hides the rows whose keys
+// have a later record in another partition.
 
-// compactChunk removes the rows that queries must not see, and returns for each run the keys that it deletes.
-func (j *job) compactChunk(ctx context.Context, c *chunk) (deleted [][][]byte, err error) {
+// compactChunk removes the rows that queries must not see, and notes the records that delete their keys.
+func (j *job) compactChunk(ctx context.Context, c *chunk) error {
 	byEvents := j.topic.Config.AppliesDeleteEvents(j.base.HasEventColumns())
 	deletesKey := typedcolumns.DeletesKey(byEvents, j.base.Decoding, j.Tier.Schemas)
-	deleted = make([][][]byte, len(c.runs))
 	for i := range c.runs {
 		r := &c.runs[i]
 		var seen keyindex.Set
@@ -32,9 +33,9 @@ func (j *job) compactChunk(ctx context.Context, c *chunk) (deleted [][][]byte, e
 			deletes, err := deletesKey(ctx, &row.Record)
 			switch {
 			case err != nil:
-				return nil, fmt.Errorf("partition %d: offset %d: %w", r.partition, row.Offset, err)
+				return fmt.Errorf("partition %d: offset %d: %w", r.partition, row.Offset, err)
 			case deletes:
-				deleted[i] = append(deleted[i], row.Key)
+				r.tombstones = append(r.tombstones, row)
 			default:
 				newest = append(newest, row)
 			}
@@ -42,67 +43,74 @@ func (j *job) compactChunk(ctx context.Context, c *chunk) (deleted [][][]byte, e
 		slices.Reverse(newest)
 		r.rows = newest
 	}
-	return deleted, nil
-}
-
-// supersede hides the older rows of a chunk's keys, and remembers that the piece has their newest.
-func (j *job) supersede(ctx context.Context, p *piece, c *chunk, deleted [][][]byte) error {
-	for i := range c.runs {
-		if err := j.hideInTable(ctx, &c.runs[i], deleted[i]); err != nil {
-			return err
-		}
-	}
-	var position uint32
-	for i, r := range c.runs {
-		for _, key := range deleted[i] {
-			if err := j.tail.putKey(r.partition, key, keyindex.Row{}); err != nil {
-				return err
-			}
-		}
-		for k := range r.rows {
-			if err := j.tail.putKey(r.partition, r.rows[k].Key, keyindex.Row{File: p.id, Position: position}); err != nil {
-				return err
-			}
-			position++
-		}
-	}
 	return nil
 }
 
-// hideInTable searches the table for those keys of a run that the tail has not had before.
-func (j *job) hideInTable(ctx context.Context, r *run, deleted [][]byte) error {
+// supersedeInTable hides the table's rows that a chunk's records supersede. It returns those records by run.
+func (j *job) supersedeInTable(ctx context.Context, p *piece, c *chunk) ([]*splitkeys.Keys, error) {
+	newest := make([]*splitkeys.Keys, len(c.runs))
+	var position uint32
+	for i, r := range c.runs {
+		keys := splitkeys.NewKeys(r.partition, len(j.logs))
+		for k := range r.tombstones {
+			keys.Put(r.tombstones[k].Key, keyindex.Row{}, timesOf(&r.tombstones[k]))
+		}
+		for k := range r.rows {
+			keys.Put(r.rows[k].Key, keyindex.Row{File: p.id, Position: position}, timesOf(&r.rows[k]))
+			position++
+		}
+		newest[i] = keys
+
+		if err := j.hideInPartition(ctx, r.partition, keys); err != nil {
+			return nil, err
+		}
+		if err := j.compareWithTable(ctx, keys); err != nil {
+			return nil, err
+		}
+	}
+	return newest, nil
+}
+
+func timesOf(row *datafile.Row) splitkeys.Times {
+	return splitkeys.Times{AppendMs: row.AppendMs, Timestamp: row.Timestamp}
+}
+
+// hideInPartition searches a partition of the table for the keys that the tail has not had before.
+func (j *job) hideInPartition(ctx context.Context, partition int32, keys *splitkeys.Keys) error {
 	t := j.tail
 	if t.replacesBase {
 		return nil
 	}
+
 	var unseen keyindex.Set
-	add := func(key []byte) {
-		if !t.parts[r.partition].keys.Has(key) {
+	for key := range keys.All {
+		if !t.parts[partition].keys.Has(key) {
 			unseen.Put(key, keyindex.Row{})
 		}
-	}
-	for _, key := range deleted {
-		add(key)
-	}
-	for i := range r.rows {
-		add(r.rows[i].Key)
 	}
 	if unseen.Len() == 0 {
 		return nil
 	}
-	return t.overlay.HideKeys(ctx, r.partition, &unseen)
+	return t.overlay.HideKeys(ctx, partition, &unseen)
 }
 
-// putKey makes a row the newest of its key, and hides the previous one unless its piece has been dropped. The zero row
-// is in no piece.
-func (t *tail) putKey(partition int32, key []byte, row keyindex.Row) error {
-	previous, replaced := t.parts[partition].keys.Put(key, row)
-	if !replaced {
-		return nil
+// putKeys makes some records the newest of their keys in a partition, and hides the pieces' rows that are then
+// superseded or outdated. Rows of dropped pieces need no hiding, and the zero row is in no piece.
+func (t *tail) putKeys(partition int32, newest *splitkeys.Keys) error {
+	var hidden []keyindex.Row
+	for i := range t.parts {
+		hidden = append(hidden, newest.Compare(t.parts[i].keys)...)
 	}
-	i := slices.IndexFunc(t.pieces, func(p piece) bool { return p.id == previous.File })
-	if i < 0 {
-		return nil
+	hidden = append(hidden, t.parts[partition].keys.Merge(newest)...)
+
+	for _, row := range hidden {
+		i := slices.IndexFunc(t.pieces, func(p piece) bool { return p.id == row.File })
+		if i < 0 {
+			continue
+		}
+		if err := t.overlay.HideRow(t.pieces[i].file, int64(row.Position)); err != nil {
+			return err
+		}
 	}
-	return t.overlay.HideRow(t.pieces[i].file, int64(previous.Position))
+	return nil
 }

@@ -32,7 +32,8 @@ func TestACompactedTopicHasTheNewestRowOfEachKey(t *testing.T) {
 	starts := make([]int64, len(p))
 	for step := range int64(70) {
 		for range 1 + random.IntN(4) {
-			partition, key := random.IntN(len(p)), random.IntN(25)
+			key := random.IntN(50)
+			partition := key % len(p)
 			if random.IntN(5) == 0 {
 				send(p[partition], fmt.Sprint("k", key))
 				delete(model, [2]int{partition, key})

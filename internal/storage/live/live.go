@@ -60,7 +60,8 @@ type Settings struct {
 	Files         datafile.Options
 }
 
-// The tails at rest and the key index get a quarter of the memory each. The builders' keys and chunks get the rest.
+// The tails at rest and the key index get a quarter of the memory each, and the outdated rows a sixteenth. The builders'
+// keys and chunks get the rest.
 
 func (s *Settings) chunkBytes() int64 { return s.MemoryBytes / 16 }
 
@@ -140,9 +141,10 @@ type Tables struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	mu    sync.Mutex
-	gates map[string]*gate          // by table location
-	tails *lru.Cache[string, *tail] // by table location; a refresh takes its tail out
+	mu     sync.Mutex
+	gates  map[string]*gate               // by table location
+	tails  *lru.Cache[string, *tail]      // by table location; a refresh takes its tail out
+	splits *lru.Cache[string, splitIndex] // likewise
 }
 
 // New returns the live tables. The caller must call Run.
@@ -154,6 +156,9 @@ func New(s Settings, d Dependencies) *Tables {
 		budget: newBudget(runtime.GOMAXPROCS(0)), gates: map[string]*gate{},
 		tails: lru.New[string](lru.Options[*tail]{
 			MaxBytes: s.MemoryBytes / 4, Size: func(t *tail) int64 { return t.weight }, KeepNewest: true,
+		}),
+		splits: lru.New[string](lru.Options[splitIndex]{
+			MaxBytes: s.MemoryBytes / 16, Size: func(x splitIndex) int64 { return x.weight }, KeepNewest: true,
 		}),
 	}
 	l.ctx, l.stop = context.WithCancel(context.Background())

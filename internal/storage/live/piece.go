@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/splitkeys"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
@@ -28,15 +29,13 @@ func (j *job) addPiece(ctx context.Context, level int) error {
 	if err != nil {
 		return err
 	}
-	var deleted [][][]byte
 	if j.topic.Config.Compact {
 		if j.tail.columns != nil { // a copy also learns from the records that give no row
 			if err := j.learn(ctx, c.records()); err != nil {
 				return err
 			}
 		}
-		deleted, err = j.compactChunk(ctx, c)
-		if err != nil {
+		if err := j.compactChunk(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -56,7 +55,7 @@ func (j *job) addPiece(ctx context.Context, level int) error {
 		return err
 	}
 	p.level = level
-	return j.appendPiece(ctx, p, c, deleted)
+	return j.appendPiece(ctx, p, c)
 }
 
 // continuesTail reports whether a chunk begins where the tail ends, and the tail has no gap before that.
@@ -92,7 +91,7 @@ func (j *job) upload(ctx context.Context, e *encoder) (p piece, err error) {
 }
 
 // appendPiece makes an uploaded chunk part of the tail.
-func (j *job) appendPiece(ctx context.Context, p piece, c *chunk, deleted [][][]byte) error {
+func (j *job) appendPiece(ctx context.Context, p piece, c *chunk) (err error) {
 	t := j.tail
 	t.lastPiece++
 	p.id = t.lastPiece
@@ -100,12 +99,15 @@ func (j *job) appendPiece(ctx context.Context, p piece, c *chunk, deleted [][][]
 		t.parts[r.partition].begun = true
 	}
 
+	var newest []*splitkeys.Keys // by run
 	if j.topic.Config.Compact {
 		t.view = nil
-		if err := j.supersede(ctx, &p, c, deleted); err != nil {
+		newest, err = j.supersedeInTable(ctx, &p, c)
+		if err != nil {
 			return err
 		}
 	}
+
 	for _, r := range c.runs {
 		p.froms[r.partition] = r.from
 		t.parts[r.partition].next = r.to
@@ -113,6 +115,12 @@ func (j *job) appendPiece(ctx context.Context, p piece, c *chunk, deleted [][][]
 	t.pieces = append(t.pieces, p)
 	if p.file != nil {
 		t.view = nil
+	}
+
+	for i, keys := range newest {
+		if err := t.putKeys(c.runs[i].partition, keys); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -7,10 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/splitkeys"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record/epoch"
@@ -42,6 +43,7 @@ type tail struct {
 	parts     []part // by partition
 	pieces    []piece
 	lastPiece uint32
+	split     *splitkeys.Index // the table's outdated records; nil until they are needed
 
 	view   *overlay.View // nil if it is outdated
 	weight int64
@@ -53,11 +55,16 @@ type basis struct {
 	ends         map[int32]int64
 	schema       int
 	snapshot     int64
-	generation   int64 // of the table's decoding
+	hidden       string // the location of the list of hidden files
+	generation   int64  // of the table's decoding
 }
 
 func (j *job) basis() basis {
-	return basis{j.topic.Version, j.base.Ends, j.base.Schema().ID, j.base.Snapshot(), j.base.Decoding.Generation}
+	s := j.base
+	return basis{
+		topicVersion: j.topic.Version, ends: s.Ends, schema: s.Schema().ID, snapshot: s.Snapshot(),
+		hidden: s.Property(tables.HiddenProperty), generation: s.Decoding.Generation,
+	}
 }
 
 // part is a tail's share of one partition.
@@ -66,10 +73,10 @@ type part struct {
 	epochs     epoch.History // of the log, when it was last read
 	open       openSegment   // of the log, when it was last read
 	tableStart int64
-	from       int64        // the first offset that the pieces have from the log
-	next       int64        // the offset after the last one that they cover
-	begun      bool         // some piece has had its records, even if that has been dropped
-	keys       keyindex.Set // of a compacted topic: the newest row of each key in the pieces
+	from       int64           // the first offset that the pieces have from the log
+	next       int64           // the offset after the last one that they cover
+	begun      bool            // some piece has had its records, even if that has been dropped
+	keys       *splitkeys.Keys // of a compacted topic: the newest record of each key in the pieces
 }
 
 // piece is the records of one chunk.
@@ -146,7 +153,8 @@ func (j *job) continues(t *tail) bool {
 	sameEnds := maps.Equal(was.ends, is.ends)
 	usesRows := t.replacesBase || j.topic.Config.Compact
 	rowsFit := !usesRows || was.snapshot == is.snapshot
-	if !sameTopic || !sameEnds || !rowsFit || j.now().Sub(t.created) > reuseFor {
+	tombstonesFit := !j.maySplitKeys() || was.hidden == is.hidden
+	if !sameTopic || !sameEnds || !rowsFit || !tombstonesFit || j.now().Sub(t.created) > reuseFor {
 		return false
 	}
 	for i := range t.parts {
@@ -154,7 +162,9 @@ func (j *job) continues(t *tail) bool {
 
 		// After a failover or a trim, the pieces may hold records that the log no longer has.
 		sameLog := p.identity == log.identity && epoch.Fork(p.epochs, p.next, log.status.Epochs, log.end) == p.next
-		onlyHidesMore := p.tableStart < log.tableStart && !t.replacesBase
+
+		// A trimmed record no longer hides its key's rows in other partitions.
+		onlyHidesMore := p.tableStart < log.tableStart && !t.replacesBase && !j.maySplitKeys()
 		startFits := p.tableStart == log.tableStart || onlyHidesMore
 		if !sameLog || !startFits || p.from != log.from || log.trimmedByHand(p.open) {
 			return false
@@ -177,7 +187,7 @@ func (j *job) newTail() *tail {
 	for i, log := range j.logs {
 		t.parts[i] = part{
 			identity: log.identity, epochs: log.status.Epochs, open: log.openSegment(),
-			tableStart: log.tableStart, from: log.from, next: log.from,
+			tableStart: log.tableStart, from: log.from, next: log.from, keys: splitkeys.NewKeys(log.number, len(j.logs)),
 		}
 	}
 	return t
@@ -254,6 +264,9 @@ func (t *tail) measure() int64 {
 	}
 	for _, p := range t.pieces {
 		weight += p.weight
+	}
+	if t.split != nil {
+		weight += t.split.Weight()
 	}
 	if t.view != nil {
 		weight += int64(len(t.view.Metadata))

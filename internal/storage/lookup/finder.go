@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
@@ -135,20 +136,11 @@ type Record struct {
 	OtherPartitions []int32
 }
 
-// After reports whether r was appended later than another record, which may be nil. Partitions have no common order, so
-// between them it is exact only to the millisecond.
-func (r *Record) After(other *Record) bool {
-	switch {
-	case other == nil:
-		return true
-	case r.Partition == other.Partition:
-		return r.Offset > other.Offset
-	case r.AppendMs != other.AppendMs:
-		return r.AppendMs > other.AppendMs
-	case r.Timestamp != other.Timestamp:
-		return r.Timestamp > other.Timestamp
-	}
-	return r.Partition > other.Partition
+// After reports whether r was appended later than another record, which may be nil.
+func (r *Record) After(other *Record) bool { return other == nil || r.arrival().After(other.arrival()) }
+
+func (r *Record) arrival() keyindex.Arrival {
+	return keyindex.Arrival{Partition: r.Partition, Offset: r.Offset, AppendMs: r.AppendMs, Timestamp: r.Timestamp}
 }
 
 // Find returns the latest committed record of each key, or nil for a key that has none. The caller must not modify them.

@@ -73,6 +73,7 @@ func (s *Storage) maintain(ctx context.Context, targets []tick.Target, all bool)
 	if err := s.sizes.measureByShard(ctx, targets); err != nil {
 		return err
 	}
+	unused := unusedPartitions(targets)
 	targets = s.failures.removeUnreadable(targets)
 	if err := s.passes.sealReferences(ctx, targets); err != nil {
 		return err
@@ -98,13 +99,24 @@ func (s *Storage) maintain(ctx context.Context, targets []tick.Target, all bool)
 	s.copies.schedule(ctx, targets)
 	s.compactions.schedule(ctx, targets)
 	if s.Maintainer != nil {
-		s.Maintainer.Maintain(ctx, s.maintenanceJobs(targets))
+		s.Maintainer.Maintain(ctx, s.maintenanceJobs(targets, unused))
 	}
 	return nil
 }
 
+// unusedPartitions returns the partitions that Redis has no log of, by topic.
+func unusedPartitions(targets []tick.Target) map[uuid.UUID][]int32 {
+	unused := map[uuid.UUID][]int32{}
+	for i := range targets {
+		if t := &targets[i]; t.Status.Err == nil && !t.Readable() {
+			unused[t.Ref.ID] = append(unused[t.Ref.ID], t.Ref.Partition)
+		}
+	}
+	return unused
+}
+
 // maintenanceJobs returns a job for each of this worker's topics that may have a table to maintain.
-func (s *Storage) maintenanceJobs(targets []tick.Target) (jobs []upkeep.Job) {
+func (s *Storage) maintenanceJobs(targets []tick.Target, unused map[uuid.UUID][]int32) (jobs []upkeep.Job) {
 	partitions := map[uuid.UUID][]upkeep.Partition{}
 	for _, t := range targets {
 		z := s.sizes.of(&t)
@@ -121,7 +133,8 @@ func (s *Storage) maintenanceJobs(targets []tick.Target) (jobs []upkeep.Job) {
 			continue
 		}
 		jobs = append(jobs, upkeep.Job{
-			Topic: topic, Fence: fence, Partitions: partitions[topic.ID], Changed: s.statuses.markChanged, Wake: s.Wake,
+			Topic: topic, Fence: fence, Partitions: partitions[topic.ID], Unused: unused[topic.ID],
+			Changed: s.statuses.markChanged, Wake: s.Wake,
 			ActiveUntil: s.statuses.cache.changingUntil(partition.Ref{ID: topic.ID}),
 			Fenced:      func() { s.leases.forgetFenced(topic.Name, fence) },
 		})

@@ -29,6 +29,7 @@ type HiddenRules struct {
 	RecentMs    int64                 // min.compaction.lag.ms
 	Logs        map[int32]LogPosition // by partition; the files of other partitions stay as they are
 	Rewrite     HiddenRewrite
+	SplitKeys   SplitKeyRules
 }
 
 // HiddenRewrite determines how hidden files are merged.
@@ -48,8 +49,9 @@ type LogPosition struct {
 
 // hiddenPlan is the maintenance that one kind of hidden files needs.
 type hiddenPlan struct {
-	expired []manifest.File
-	merges  []rewrite.Group
+	expired  []manifest.File
+	outlived []manifest.File // tombstones whose retention is over, but which may hide rows of other partitions
+	merges   []rewrite.Group
 }
 
 // MaintainHidden removes expired hidden files and merges small ones, in one commit. It returns the number of files that
@@ -57,7 +59,7 @@ type hiddenPlan struct {
 //
 // A tombstone's retention begins once consumers can no longer read the records that it supersedes, either from Redis or
 // among the recent ones. Until then a consumer may get such a record, and needs the whole retention to reach the
-// tombstone.
+// tombstone. It stays beyond its retention while its key has a row in another partition, which the live table hides.
 func MaintainHidden(
 	ctx context.Context, t *tables.Table, base *tables.State, fence int64, r HiddenRules,
 ) (*tables.State, int, error) {
@@ -78,7 +80,12 @@ func MaintainHidden(
 		readable := r.planRecent(v.Hidden.Recent, p, base.Starts[p], log, &recent)
 		due = r.planTombstones(v.Hidden.Tombstones, p, base.Starts[p], readable, e.Retained, &tombstones) || due
 	}
-	if !due && len(tombstones.expired)+len(tombstones.merges)+len(recent.expired)+len(recent.merges) == 0 {
+
+	keptAny, err := r.planOutlived(ctx, t, base, v, &tombstones, e)
+	if err != nil {
+		return base, 0, fmt.Errorf("find the tombstones that hide rows: %w", err)
+	}
+	if !due && !keptAny && len(tombstones.expired)+len(tombstones.merges)+len(recent.expired)+len(recent.merges) == 0 {
 		return base, 0, nil
 	}
 
@@ -127,8 +134,12 @@ func (r *HiddenRules) planTombstones(
 	var kept []manifest.File
 	for _, f := range files.Data[p] {
 		outlived := expires && f.RetainedMs > 0 && now-f.RetainedMs > r.TombstoneMs
-		if f.Last < start || files.DeadRows(&f) == f.Rows || outlived {
+		if f.Last < start || files.DeadRows(&f) == f.Rows {
 			plan.expired = append(plan.expired, f)
+			continue
+		}
+		if outlived {
+			plan.outlived = append(plan.outlived, f)
 			continue
 		}
 		if f.RetainedMs == 0 && f.Last < readable {

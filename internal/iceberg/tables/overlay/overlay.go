@@ -208,6 +208,23 @@ func (o *Overlay) HideKeys(ctx context.Context, partition int32, keys *keyindex.
 	return nil
 }
 
+// HideRows hides undeleted rows of the base. It ignores the files that the base lacks.
+func (o *Overlay) HideRows(ctx context.Context, rows scan.RowSets) error {
+	files, err := o.Files(ctx)
+	if err != nil {
+		return err
+	}
+
+	for f := range files.All() {
+		for position := range rows[f.Location].All {
+			if err := o.HideRow(f, position); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // HideRow hides a row of an added file, or an undeleted one of the base.
 func (o *Overlay) HideRow(f *manifest.File, position int64) error {
 	if o.masks[f.Location] == nil {

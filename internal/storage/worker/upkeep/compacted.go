@@ -3,6 +3,7 @@ package upkeep
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/compact"
@@ -68,7 +69,7 @@ func (m *Maintainer) reportKeys(jobs []Job) {
 // compact applies the records that were copied before the topic was compacted, and then maintains the hidden files. It
 // returns the newest state that it knows, also with an error.
 func (m *Maintainer) compact(
-	ctx context.Context, table *tables.Table, s *tables.State, job *Job, rules merge.Rules,
+	ctx context.Context, t *topicState, table *tables.Table, s *tables.State, job *Job, rules merge.Rules,
 ) (*tables.State, error) {
 	s, failed := m.compactDirty(ctx, table, s, job, &rules)
 	c := &job.Topic.Config
@@ -80,6 +81,7 @@ func (m *Maintainer) compact(
 	}
 	if c.Compact {
 		r.TombstoneMs = c.DeleteRetentionMs
+		r.SplitKeys = m.splitKeyRules(t, s, job)
 	}
 	for i := range job.Partitions {
 		if p := &job.Partitions[i]; p.agrees(s) {
@@ -91,6 +93,42 @@ func (m *Maintainer) compact(
 		m.Observer.UpkeepDone("compact", removed)
 	}
 	return s, errors.Join(failed, ignoreConflict(err))
+}
+
+// splitKeyRules returns the rules that keep the tombstones which hide a row of another partition.
+func (m *Maintainer) splitKeyRules(t *topicState, s *tables.State, job *Job) compact.SplitKeyRules {
+	if m.CompactRules == nil {
+		return compact.SplitKeyRules{}
+	}
+
+	known := map[int32]int64{}
+	for _, number := range job.Unused {
+		known[number] = math.MaxInt64
+	}
+	for i := range job.Partitions {
+		p := &job.Partitions[i]
+		known[p.Ref.Partition] = p.uncopiedMs(s)
+	}
+
+	uncopiedMs := make([]int64, job.Topic.Partitions)
+	for number := range job.Topic.Partitions {
+		uncopiedMs[number] = known[number] // It is 0 if the partition could not be read, so any record may be uncopied.
+	}
+
+	keys := m.CompactRules(job.Topic, s, nil)
+	return compact.SplitKeyRules{UncopiedMs: uncopiedMs, Index: &t.splitKeys, Cache: keys.Index, KeyBytes: keys.KeyBytes}
+}
+
+// uncopiedMs returns when the first segment with uncopied records began, or math.MaxInt64 if there is none.
+func (p *Partition) uncopiedMs(s *tables.State) int64 {
+	from := max(s.Ends[p.Ref.Partition], p.Status.LogStart)
+	if from >= p.End() {
+		return math.MaxInt64
+	}
+	if sealed := p.Status.SegmentsFrom(from); len(sealed) > 0 {
+		return int64(sealed[0].FirstMs)
+	}
+	return int64(p.Status.First.Ms)
 }
 
 // agrees reports whether the table has no records of the partition that differ from the log's. The table may be newer

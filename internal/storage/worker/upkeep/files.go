@@ -114,7 +114,7 @@ func (m *Maintainer) maintainFiles(
 			return "table", err
 		}
 	}
-	s, err = m.compact(ctx, table, s, job, settings.Merge)
+	s, err = m.compact(ctx, topic, table, s, job, settings.Merge)
 	if err := m.reportStep(ctx, job, &topic.compactFailed, "compact", err); err != nil {
 		return "compact", err
 	}

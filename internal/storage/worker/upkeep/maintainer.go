@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/cleanup"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/compact"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
+	"github.com/korvet-io/korvet/internal/iceberg/tables/splitkeys"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -152,6 +153,7 @@ type topicState struct {
 	shedFailed                       string     // the last logged failure of shed
 
 	clusterCheck clusterCheck
+	splitKeys    splitkeys.Index // see compact.SplitKeyRules
 }
 
 // New returns a Maintainer.
@@ -176,6 +178,7 @@ type Job struct {
 	Topic      *metadata.Topic
 	Fence      int64       // the fencing token of the worker's lease
 	Partitions []Partition // none before the topic is first used
+	Unused     []int32     // the partitions without a log; one that is in neither list could not be read
 	// Changed is called after a write to a partition's registry, and Fenced when Fence was refused. Both may be nil.
 	Changed func(partition.Ref)
 	Fenced  func()

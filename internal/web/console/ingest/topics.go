@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/keyroute"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/record/keyhash"
 	"github.com/korvet-io/korvet/internal/util/lru"
 )
 
@@ -88,13 +89,13 @@ func (s *topicState) placer(ctx context.Context, r Request, now time.Time, warn 
 		return func([]byte) int { return partition }
 	}
 
-	hash := keyroute.JavaHash()
+	hash := kgo.PartitionerHasher(keyhash.Java)
 	if r.Topic.Config.Compact {
 		if sampled, err := s.sampledHash(ctx, r, now); err == nil {
 			hash = sampled
 		} else {
-			warn("partitioner", fmt.Sprintf("%v, so the keys are placed as by Java's producer; a record does not "+
-				"replace its key in another partition", err))
+			warn("partitioner", fmt.Sprintf("%v, so the keys are placed as by Java's producer; for consumers and the "+
+				"copied table, a record does not replace its key in another partition", err))
 		}
 	}
 	return func(key []byte) int { return hash(key, s.partitions) }

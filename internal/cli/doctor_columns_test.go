@@ -38,16 +38,4 @@ func TestDoctorNamesWhatAChangedTopicLeavesInItsTable(t *testing.T) {
 	client("topics alter sales --table debezium", "")
 	client("produce sales", `{"before":null,"after":{"price":2},"op":"c","source":{}}`)
 	await("doctor", "the newest records do not fill them: price")
-
-	client("topics create users --table json -c cleanup.policy=compact -c remote.storage.iceberg.target.lag.ms=1000", "")
-	client("topics alter users --partitions 2", "")
-	client("topics alter sales --partitions 2", "")
-	client("produce users --key ann", `{"city":"Oslo"}`)
-	await("tables describe users", "city")
-	if out := await("doctor", "sales"); strings.Contains(out, "partitions were added") {
-		t.Errorf("an empty topic or one that is not compacted got a warning:\n%s", out)
-	}
-
-	client("topics alter users --partitions 3", "")
-	await("doctor", "partitions were added")
 }

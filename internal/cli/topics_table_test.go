@@ -34,11 +34,10 @@ func TestTopicsTableSetsWhatATableNeeds(t *testing.T) {
 		{"create Events --table json", 0, []string{"topics Events, events can have the table events,"}, "error"},
 		{"create EVENTS", 0, []string{"created"}, "warning"},
 		{"alter events --partitions 2", 0, []string{"altered"}, "warning"},
-		{"alter events -p 3 -c cleanup.policy=compact --dry-run", 0, []string{"keeps its old row"}, "error"},
 		{"create users --table debezium -c cleanup.policy=compact", 0, []string{"created"}, "warning"},
 		{"alter users -c cleanup.policy=compact", 0, []string{"altered"}, "warning"},
 		{"alter EVENTS --append-config cleanup.policy=compact", 0, []string{"deletes every record without a key"}, "error"},
-		{"alter users --partitions 2", 0, []string{"warning: topic users", "keeps its old row"}, "error"},
+		{"alter users --partitions 2", 0, []string{"altered"}, "warning"},
 		{"alter plain -c remote.storage.iceberg.columns=a:long", 0, []string{"altered"}, "warning"},
 		{"alter plain --append-config remote.storage.iceberg.columns=b:decimal(9,2) " +
 			"--append-config remote.storage.iceberg.columns=c:decimal(8,2)", 0, []string{"altered"}, "warning"},

@@ -172,13 +172,6 @@ func (ts *Topics) alter(ctx context.Context, t *Topic, partitions int32, configs
 	if !ts.caughtUp() {
 		next.Unchecked = t.uncheckedAfter(configs)
 	}
-	if partitions > t.Partitions {
-		reply, err := ts.conn.run(ctx, ts.conn.scripts.topicPrepare, ts.conn.keys.topics(), t.Name) // for Redis's time
-		if err != nil {
-			return nil, err
-		}
-		next.GrownMs = integer(reply, 0)
-	}
 
 	encoded, revision, err := ts.encodeChange(&next)
 	if err != nil {

@@ -23,9 +23,6 @@ type Topic struct {
 	Unchecked  *Unchecked        `json:"unchecked,omitempty"`
 	// CreatedOn is Options.LogServers at the creation. It is empty if the topic was restored, or written by 0.4.0 or older.
 	CreatedOn string `json:"created_on,omitempty"`
-	// GrownMs is when partitions were last added, in Redis's time. It is 0 if that never happened, and also if the topic
-	// was restored since, or written by 0.5.0 or older.
-	GrownMs int64 `json:"grown,omitempty"`
 
 	// Config holds the effective settings, resolved from Configs and the server's topic patterns and defaults.
 	Config topicconfig.Effective `json:"-"`

@@ -29,7 +29,7 @@ func newUpkeep(r *registry, maxTopics int) *Upkeep {
 			"Kinds of values in a topic's table that do not fit their columns, and for which korvet's SQL refuses queries "+
 				"until someone makes a choice.", "topic"),
 		live: r.gauge("korvet_storage_remote_live_keys",
-			"Rows that queries see in a compacted topic's table: one per key, once no offsets are dirty.", "topic"),
+			"Rows in a compacted topic's copied table: one per key and partition, once no offsets are dirty.", "topic"),
 		dead: r.gauge("korvet_storage_remote_dead_rows",
 			"Superseded rows that are still in the data files of a compacted topic's table.", "topic"),
 		tombstones: r.gauge("korvet_storage_remote_tombstones",

@@ -257,9 +257,3 @@ func TestOnlyAPageOfAWideTopicIsMeasured(t *testing.T) {
 	}
 	a.expect("GET /topics/t?page=42", 200, `"partitions":[]`)
 }
-
-func TestAddingPartitionsToATableOfLatestRowsGetsAWarning(t *testing.T) {
-	_, a := start(t, harness.Profile{FileTier: true})
-	a.expect(`POST /topics {"topic":"users","table":"json","configs":{"cleanup.policy":"compact"}}`, 200)
-	a.expect(`PATCH /topics/users {"partitions":2}`, 200, `"warnings"`, "keeps its old row")
-}

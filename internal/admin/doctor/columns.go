@@ -42,7 +42,6 @@ func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []F
 		}
 		gaps := t.ColumnGaps(typedcolumns.Format(topic.Config.ColumnFormat()))
 		findings = append(findings, gapFindings(topic, gaps)...)
-		findings = append(findings, movedKeyFindings(topic, t)...)
 		findings = append(findings, wrongResultFindings(topic, t)...)
 		if topic.Config.RemoteTypedColumns {
 			findings = append(findings, unfilledFindings(topic, t)...)

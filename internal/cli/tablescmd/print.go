@@ -341,7 +341,8 @@ func (p printer) splitKeys(table string, split *inspect.SplitKeys) {
 		return
 	}
 
-	fmt.Fprintf(p.out, "WARNING %s: %s with rows in several partitions\n", table, output.Count(int(split.Keys), "key"))
+	fmt.Fprintf(p.out, "NOTE %s: the copied table has %s with rows in several partitions\n",
+		table, output.Count(int(split.Keys), "key"))
 	for _, example := range split.Examples {
 		key := fmt.Sprintf("%q", example.Key.Text)
 		if example.Key.Hex {
@@ -349,8 +350,8 @@ func (p printer) splitKeys(table string, split *inspect.SplitKeys) {
 		}
 		fmt.Fprintf(p.out, "  %s is in partitions %v\n", key, example.Partitions)
 	}
-	fmt.Fprintf(p.out, "  Give all producers the same partitioner. Then run this in 'korvet sql' to keep each key's "+
-		"newest row:\n  %s;\n", split.Cure)
+	fmt.Fprintf(p.out, "  The live table shows only the newest row of each. To remove the others, run this in "+
+		"'korvet sql':\n  %s;\n", split.Cure)
 }
 
 // within returns a file's location relative to its table. Java engines write file:/directory for file:///directory.

@@ -117,7 +117,7 @@ func newVerify(e *process.Env) *cobra.Command {
 		Short: "Check a topic's table for damaged or missing records",
 		Long: `Read every data file of a topic's table. Check it against the table's metadata, look for missing offsets, and compare
 the records that are still in Redis byte for byte. The exit code is 1 if it finds a problem.
-In a table of latest rows, it also warns of keys that have rows in several partitions.`,
+In a table of latest rows, it also counts the keys that have copied rows in several partitions.`,
 		Example: `  korvet tables verify orders
   korvet tables verify orders --config korvet.yml --json`,
 		Args: usage.OneTopic,

@@ -18,7 +18,6 @@ func (f *topicsFlags) runAlter(
 	}
 	losses := topics.HistoryLostByAlter(ctx, client, f.topics, o.Configs)
 	admin := kadm.NewClient(client)
-	f.warnOfOutdatedRows(ctx, admin, configs, p.err)
 	for _, topic := range f.topics {
 		if warning := topics.CompactionWarning(ctx, admin, topic, o.Configs); warning != "" {
 			output.Warning(p.err, warning)

@@ -63,20 +63,6 @@ func (f *topicsFlags) warnOfMissingTables(ctx context.Context, admin *kadm.Clien
 	}
 }
 
-// warnOfOutdatedRows warns about each table of latest rows that is about to get more partitions.
-func (f *topicsFlags) warnOfOutdatedRows(
-	ctx context.Context, admin *kadm.Client, configs map[string]*string, stderr io.Writer,
-) {
-	if f.partitions == 0 {
-		return
-	}
-	for _, topic := range f.topics {
-		if warning := topics.PartitionsWarning(ctx, admin, topic, configs); warning != "" {
-			output.Warning(stderr, warning)
-		}
-	}
-}
-
 // warnOfCollidingTables warns about each changed topic whose table would have the same name as another topic's.
 func warnOfCollidingTables(ctx context.Context, admin *kadm.Client, changed []topics.Result,
 	configs map[string]*string, stderr io.Writer) {

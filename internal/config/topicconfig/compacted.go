@@ -58,8 +58,3 @@ func (e *Effective) resolveCompactedTier(localRetentionSet bool) {
 	bound(&e.RemoteCopyLagMs, e.MaxCompactionLagMs)
 	bound(&e.RemoteTargetLagMs, max(e.MaxCompactionLagMs, minTargetLagMs))
 }
-
-// MorePartitionsWarning says what more partitions do to a topic that is compacted in its table.
-const MorePartitionsWarning = "the table has the latest row of each key within a partition, so a key that moves to " +
-	"another partition keeps its old row, even if it is updated or deleted; 'korvet migrate --partitions' copies " +
-	"the topic to one with more partitions instead"

@@ -9,7 +9,7 @@ import (
 
 // Compaction describes the table of a compacted topic.
 type Compaction struct {
-	LiveKeys     int64 `json:"live_keys" doc:"Rows that queries see: one per key, once no offsets are dirty."`
+	LiveKeys     int64 `json:"live_keys" doc:"Copied rows: one per key and partition, once no offsets are dirty."`
 	DeadRows     int64 `json:"dead_rows" doc:"Superseded rows that are still in data files."`
 	Tombstones   int64 `json:"tombstones" doc:"Kept for consumers, in hidden files."`
 	DirtyOffsets int64 `json:"dirty_offsets" doc:"Copied before the topic became compacted, and not compacted yet."`
@@ -38,22 +38,6 @@ func (t *Table) addCompaction() {
 		}
 	}
 	t.Compaction = c
-}
-
-// HasRowsBefore reports whether a data file may have rows that were appended before a time, in ms.
-func (t *Table) HasRowsBefore(ms int64) bool {
-	if t.files == nil {
-		return false
-	}
-
-	for _, files := range t.files.Data {
-		for i := range files {
-			if files[i].MinAppendMs < ms {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // keyBytes bounds the memory for comparing the keys of a partition.

@@ -50,13 +50,14 @@ func (s *Source) verifyKeysAcrossPartitions(ctx context.Context, t *Table, r *Re
 	return nil
 }
 
+// deleteOlderRows returns a statement that keeps the row which the live table shows: see keyindex.Arrival.
 func deleteOlderRows(namespace string, t *Table) string {
 	quote := func(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 	column := func(id int) string { return quote(t.Names().Of(id)) }
 	return fmt.Sprintf("DELETE FROM %[1]s WHERE (%[2]s, %[3]s) IN (SELECT %[2]s, %[3]s FROM %[1]s "+
-		"QUALIFY row_number() OVER (PARTITION BY %[4]s ORDER BY %[5]s DESC, %[2]s) > 1)",
+		"QUALIFY row_number() OVER (PARTITION BY %[4]s ORDER BY %[5]s DESC, %[6]s DESC, %[2]s DESC) > 1)",
 		quote(namespace)+"."+quote(t.Name), column(datafile.PartitionID), column(datafile.OffsetID),
-		column(datafile.KeyID), column(datafile.AppendTimeID))
+		column(datafile.KeyID), column(datafile.AppendTimeID), column(datafile.TimestampID))
 }
 
 // keyFunc receives the key of a row, which is valid until it returns.

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -32,26 +31,9 @@ func (h *topicHandler) createPartitions(c *call, req *kmsg.CreatePartitionsReque
 		r := kmsg.NewCreatePartitionsResponseTopic()
 		r.Topic = t.Topic
 		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
-		if err == nil {
-			r.ErrorMessage = h.warnOfOutdatedRows(c, t.Topic, req.ValidateOnly)
-		}
 		resp.Topics = append(resp.Topics, r)
 	}
 	return resp
-}
-
-// warnOfOutdatedRows returns the message for a topic whose table keeps the old rows of keys that move, or nil. Kafka
-// lets a compacted topic grow, and has no warnings, so the message comes without an error code.
-func (h *topicHandler) warnOfOutdatedRows(c *call, name string, validateOnly bool) *string {
-	t, err := h.topics.Topic(c.ctx, name)
-	if err != nil || !t.Config.CompactsInTable() {
-		return nil
-	}
-
-	if !validateOnly {
-		c.log().Warn("a compacted topic got more partitions: "+topicconfig.MorePartitionsWarning, "topic", name)
-	}
-	return new(topicconfig.MorePartitionsWarning)
 }
 
 func (h *topicHandler) addPartitions(

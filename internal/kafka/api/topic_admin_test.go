@@ -126,23 +126,6 @@ func TestCreatePartitionsOfATopicNamedTwiceOrOnlyValidatedChangesNothing(t *test
 	}
 }
 
-func TestCreatePartitionsWarnsOfATableOfLatestRows(t *testing.T) {
-	b := newBroker(t, nil)
-	req := kmsg.NewPtrCreatePartitionsRequest()
-	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: "t3", Count: 5}}
-	req.ValidateOnly = true
-
-	config := &b.topics.byName["t3"].Config
-	config.Compact = true
-	for _, tiered := range []bool{false, true} {
-		config.RemoteStorage = tiered
-		got := do[*kmsg.CreatePartitionsResponse](b, req, 3).Topics[0]
-		if got.ErrorCode != 0 || (got.ErrorMessage != nil) != tiered {
-			t.Errorf("tiered %t: %+v", tiered, got)
-		}
-	}
-}
-
 func TestDescribeClusterMatchesKafka(t *testing.T) {
 	b := newBroker(t, nil)
 	for _, c := range []struct {

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/migrate"
 )
@@ -76,9 +75,6 @@ func (m *Move) addPartitions(ctx context.Context, t *topic) error {
 		return fmt.Errorf("add partitions to topic %s: %w", t.name, err)
 	case one.Err == nil:
 		m.notices.add("topic "+t.name, "topic %s now has %d partitions", t.name, len(t.parts))
-		if warning := topics.PartitionsWarning(ctx, m.o.To.Admin, t.name, nil); warning != "" {
-			m.notices.add("partitions "+t.name, "%s", warning)
-		}
 	case !strings.Contains(one.ErrMessage, "already has"):
 		return kafkaadmin.TopicError("add partitions to", t.name, one.Err, one.ErrMessage)
 	}

@@ -350,7 +350,7 @@ components:
         dirty_offsets: {description: 'Copied before the topic became compacted, and not compacted yet.', format: int64, type: integer}
         hidden_bytes: {format: int64, type: integer}
         hidden_files: {description: Files that only consumers read., type: integer}
-        live_keys: {description: 'Rows that queries see: one per key, once no offsets are dirty.', format: int64, type: integer}
+        live_keys: {description: 'Copied rows: one per key and partition, once no offsets are dirty.', format: int64, type: integer}
         tombstones: {description: 'Kept for consumers, in hidden files.', format: int64, type: integer}
       type: object
     InspectHint:

@@ -69,9 +69,8 @@ type documentedSetting struct {
 }
 
 type settingsView struct {
-	Topic             topicSummary
-	Sections          []section[documentedSetting]
-	PartitionsWarning string
+	Topic    topicSummary
+	Sections []section[documentedSetting]
 }
 
 // settingsPage also searches the settings' descriptions.
@@ -95,11 +94,7 @@ func settingsPage(q *request) (*settingsView, error) {
 	}
 	order := []string{setOnTopic, retentionGroup, compactionGroup, tableGroup, storageGroup, recordsGroup,
 		compressionGroup, unusedGroup}
-	view := &settingsView{Topic: all.Topic, Sections: sections(rows, order, documentedSetting.group)}
-	if topics.HasLatestRows(all.Settings) {
-		view.PartitionsWarning = topicconfig.MorePartitionsWarning
-	}
-	return view, nil
+	return &settingsView{Topic: all.Topic, Sections: sections(rows, order, documentedSetting.group)}, nil
 }
 
 // The groups of topic settings.

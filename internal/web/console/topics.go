@@ -240,12 +240,6 @@ func alterTopic(q *request, change topicChange) (c changedTopic, err error) {
 		o.Configs = append(o.Configs, kadm.AlterConfig{Op: kadm.AppendConfig, Name: name, Value: &entries})
 	}
 	names := []string{q.http.PathValue("topic")}
-	if change.Partitions > 0 {
-		if warning := topics.PartitionsWarning(q.ctx, q.admin, names[0], change.Configs); warning != "" {
-			c.Warnings = append(c.Warnings, warning)
-		}
-	}
-
 	losses := topics.HistoryLostByAlter(q.ctx, q.kafka, names, o.Configs)
 	results, err := topics.Alter(q.ctx, q.admin, names, o)
 	c.Result, err = only(losses.AddTo(results), err)

@@ -2,6 +2,8 @@ package readers_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -49,6 +51,59 @@ func TestSQLDeletesWithTheUsersKeyInsteadOfTheVendedOne(t *testing.T) {
 	operator.run("", "sql", remove+"4")
 
 	if left := stranger.run("", "sql", "--csv", "SELECT n FROM korvet.orders"); left != "n\n5\n" {
+		t.Errorf("the table has %q", left)
+	}
+}
+
+// startWithFreshRecords returns a shell whose topic people has the ids 1 to 3, and is not due to be copied.
+func startWithFreshRecords(t *testing.T) *shell {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.storage.remote.path=file://" + t.TempDir()}})
+	s := newShell(t, b)
+	s.run("", "topics", "create", "people", "--table", "auto", "--partitions", "2",
+		"--config", "remote.storage.iceberg.target.lag.ms=3600000")
+	s.run(`{"id":1} {"id":2} {"id":3}`, "produce", "people", "--format", "documents")
+	return s
+}
+
+func TestSQLDeletesRecordsThatWereNotCopiedYet(t *testing.T) {
+	s := startWithFreshRecords(t)
+	const remove = "DELETE FROM korvet.people WHERE id > 1;"
+	unseen := filepath.Join(t.TempDir(), "unseen.sql")
+	if err := os.WriteFile(unseen, []byte(remove), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, c := range []struct{ input, query string }{
+		{query: remove},
+		{input: "FROM korvet.people;\n" + remove},
+		{query: "BEGIN; SELECT 1 FROM people; " + remove + " COMMIT;"},
+		{query: `delete /* all */ from "korvet"."people" WHERE id > 1`},
+		{input: ".read " + unseen + "\n"}, // As at the prompt, korvet does not see the statement.
+	} {
+		s.run(c.input, slices.DeleteFunc([]string{"sql", c.query}, func(arg string) bool { return arg == "" })...)
+		if left := s.run("", "sql", "--csv", "SELECT id FROM people"); left != "id\n1\n" {
+			t.Errorf("%+v has left %q", c, left)
+		}
+		s.run(`{"id":4} {"id":5}`, "produce", "people", "--format", "documents")
+	}
+
+	s.expectFailure(1, "delete from korvet.people", "sql", "DELETE FROM people")
+}
+
+func TestSQLRefusesADeleteThatWouldMissRecords(t *testing.T) {
+	s := startWithFreshRecords(t)
+	s.run("", "sql", "DELETE FROM korvet.people WHERE id = 1")
+	s.run("", "topics", "alter", "people", "--config", "remote.log.copy.disable=true",
+		"--config", "local.retention.ms=-2", "--config", "local.retention.bytes=-2")
+	s.run(`{"id":4}`, "produce", "people")
+
+	for _, statement := range []string{
+		"DELETE FROM korvet.people WHERE id = 4", "DELETE FROM korvet.people WHERE id > 1", "TRUNCATE korvet.people",
+	} {
+		s.expectFailure(1, "remote.log.copy.disable is set", "sql", statement)
+	}
+	if left := s.run("", "sql", "--csv", "SELECT sum(id) AS ids FROM people"); left != "ids\n9\n" {
 		t.Errorf("the table has %q", left)
 	}
 }

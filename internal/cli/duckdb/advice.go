@@ -55,6 +55,6 @@ func (s *Session) adviseOnStatements(printed []byte) {
 	if hints.NeedsQuotes(copied) {
 		copied = sqltext.Identifier(copied)
 	}
-	s.Warn(fmt.Sprintf("live tables are read-only: on a machine that can write the table's files, delete copied rows "+
+	s.Warn(fmt.Sprintf("live tables are read-only: on a machine that can write the table's files, delete "+
 		"from %s.%s, or use 'korvet tables erase'", copied, table[1]))
 }

@@ -24,7 +24,6 @@ import (
 type judge struct {
 	session *Session
 	sent    *transcript
-	log     *queryLog // nil for a single query
 	next    http.RoundTripper
 	warn    func(string)
 }
@@ -40,7 +39,7 @@ func (j *judge) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 
-	statements := j.running()
+	statements := j.sent.running()
 	current, _ := j.sent.script()
 	if len(statements) > 0 {
 		current = sqltext.Read(statements[len(statements)-1])
@@ -62,23 +61,6 @@ func (j *judge) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	setBody(response, body)
 	return response, nil
-}
-
-// running returns the statements up to the one that DuckDB is binding, or none if that is not known. A transaction loads
-// each table only once, for statements that are still to come.
-func (j *judge) running() []string {
-	var statements []string
-	if j.log == nil {
-		script, _ := j.sent.script()
-		statements = script.Statements()
-	} else {
-		statements = j.log.running(j.sent)
-	}
-
-	if sqltext.Read(strings.Join(statements, "\n;")).BeginsTransaction() {
-		return nil
-	}
-	return statements
 }
 
 // load sends a request like r for the table at a path.

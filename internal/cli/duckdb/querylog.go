@@ -14,6 +14,8 @@ import (
 // statement of a script is running, and what a person has typed at the prompt.
 type queryLog struct{ file *os.File }
 
+const logSetting = "log_query_path"
+
 func newQueryLog() (*queryLog, error) {
 	file, err := os.CreateTemp("", "korvet-statements-")
 	if err != nil {
@@ -28,7 +30,7 @@ func newQueryLog() (*queryLog, error) {
 
 // setting returns the statement that makes DuckDB write the log, which is the last of its extra files.
 func (l *queryLog) setting(extraFiles int) string {
-	return fmt.Sprintf("SET log_query_path = '/dev/fd/%d';", 2+extraFiles)
+	return fmt.Sprintf("SET %s = '/dev/fd/%d';", logSetting, 2+extraFiles)
 }
 
 // tail returns the end of the log, and whether that is all of it.
@@ -43,16 +45,16 @@ func (l *queryLog) tail() (text string, isWhole bool) {
 	return string(read), err == nil && from == 0
 }
 
-// running returns the statements of a session up to the one that DuckDB is binding, or nil if that is not certain.
+// upToRunning returns the statements of a session up to the one that DuckDB is binding, or none if that is not certain.
 //
-// The log has no separator, so statements that share a line run together in it. They are therefore taken from the transcript
-// if that is complete. Otherwise two such statements read as one with a syntax error, which has no plan.
-func (l *queryLog) running(sent *transcript) []string {
+// The log has no separator, so statements that share a line run together in it. They are therefore taken from those that
+// were sent, if those are complete. Otherwise two such statements read as one with a syntax error, which has no plan.
+func (l *queryLog) upToRunning(sent []string, complete bool) []string {
 	logged, isWhole := l.tail()
-	script, complete := sent.script()
 	switch {
+	case strings.Contains(strings.ToLower(logged), logSetting): // The user has sent the log elsewhere.
 	case complete:
-		return upToLogged(script.Statements(), logged)
+		return upToLogged(sent, logged)
 	case isWhole:
 		return sqltext.Read(logged).Statements()
 	}

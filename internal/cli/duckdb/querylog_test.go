@@ -22,3 +22,28 @@ func TestTheRunningStatementIsTheOneThatEndsTheLog(t *testing.T) {
 		}
 	}
 }
+
+func TestThePromptsStatementsSayWhetherRowsMayBeDeleted(t *testing.T) {
+	log, err := newQueryLog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.file.Close()
+	sent := &transcript{log: log, partial: true}
+
+	for _, step := range []struct {
+		logged string
+		want   bool
+	}{
+		{"", true}, {"FROM t;", false}, {"DELETE FROM t;", true}, {"SELECT 'delete' FROM t;", false}, {"EXECUTE p;", true},
+		{"SELECT 1\n begin\n FROM t;", true}, {"SELECT\ncommit\nFROM t;", true}, {"COMMIT;\nFROM t;", false},
+		{"RESET log_query_path;\nFROM t;", true},
+	} {
+		if _, err := log.file.WriteString(step.logged + "\n"); err != nil {
+			t.Fatal(err)
+		}
+		if got := sent.mayDelete(); got != step.want {
+			t.Errorf("after %q: got %t", step.logged, got)
+		}
+	}
+}

@@ -25,7 +25,6 @@ type relay struct {
 	warn      func(string)
 	explain   func(table string) string
 	tables    *hints.Tables
-	judge     *judge
 	backfills *backfills
 	used      atomic.Bool // DuckDB has sent a request to the catalog
 
@@ -39,7 +38,6 @@ type relay struct {
 // explain says about a missing table and tables says about a loaded one.
 func startRelay(
 	c *Catalog, warn func(string), explain func(table string) string, tables *hints.Tables, keys *writeKeys,
-	queries *queryLog,
 ) (*relay, error) {
 	port, err := catalogrelay.Listen()
 	if err != nil {
@@ -48,13 +46,13 @@ func startRelay(
 	r := &relay{Port: port, warn: warn, explain: explain, tables: tables, explained: map[string]bool{}, shown: map[string]bool{}}
 
 	hasKeys := func() bool { return keys.session.usesBucketItself(keys.sent) }
-	r.judge = &judge{
-		session: keys.session, sent: keys.sent, log: queries, warn: r.reportOnce,
-		next: &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose},
-	}
+	began := time.Now()
+	catalogs := &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose}
+	complete := &deletes{namespace: keys.session.copiedNamespace(), sent: keys.sent, began: began, next: catalogs}
 	r.backfills = &backfills{
 		session: keys.session, sent: keys.sent, loaded: r.reportLoadedTable, warn: r.reportOnce,
-		began: time.Now(), deadlines: map[string]time.Time{}, next: r.judge,
+		began: began, deadlines: map[string]time.Time{},
+		next: &judge{session: keys.session, sent: keys.sent, warn: r.reportOnce, next: complete},
 	}
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests

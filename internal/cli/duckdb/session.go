@@ -60,19 +60,17 @@ type Session struct {
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
 func (s *Session) Run() (status int, err error) {
 	sent := &transcript{text: []byte(s.Query), partial: s.Prompts()}
-	keys := &writeKeys{session: s, sent: sent}
-	tables := &hints.Tables{Namespace: s.copiedNamespace(), Script: sent.script, ZoneNote: s.zoneNote}
-
-	var log *queryLog
 	if script, _ := sent.script(); len(script.Statements()) != 1 {
-		log, err = newQueryLog()
+		sent.log, err = newQueryLog()
 		if err != nil {
 			return 0, err
 		}
-		defer log.file.Close()
+		defer sent.log.file.Close()
 	}
 
-	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, tables, keys, log)
+	keys := &writeKeys{session: s, sent: sent}
+	tables := &hints.Tables{Namespace: s.copiedNamespace(), Script: sent.script, ZoneNote: s.zoneNote}
+	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, tables, keys)
 	if err != nil {
 		return 0, err
 	}
@@ -109,7 +107,7 @@ func (s *Session) runOnce(ctx context.Context, relay *relay, sent *transcript, k
 		cmd.ExtraFiles = append(cmd.ExtraFiles, initFile)
 		cmd.Args = append(cmd.Args, quietStart()...)
 	}
-	if log := relay.judge.log; log != nil {
+	if log := sent.log; log != nil {
 		cmd.ExtraFiles = append(cmd.ExtraFiles, log.file)
 		setup += log.setting(len(cmd.ExtraFiles))
 	}

@@ -62,7 +62,7 @@ func TestRelayLogsInOnlyForItsToken(t *testing.T) {
 	t.Parallel()
 	catalog := newCatalog(t, "the list")
 	keys := &writeKeys{session: &Session{}, sent: &transcript{}}
-	r, err := startRelay(catalog, func(cause string) { t.Errorf("warned of %q", cause) }, nil, &hints.Tables{}, keys, nil)
+	r, err := startRelay(catalog, func(cause string) { t.Errorf("warned of %q", cause) }, nil, &hints.Tables{}, keys)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package duckdb
 
 import (
 	"regexp"
+	"slices"
 	"sync"
 
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -12,6 +13,8 @@ const maxScriptBytes = 1 << 20
 
 // transcript keeps the statements that DuckDB has been sent. It is safe for concurrent use.
 type transcript struct {
+	log *queryLog // nil for a single query
+
 	mu      sync.Mutex
 	text    []byte
 	partial bool            // DuckDB runs statements that text lacks
@@ -38,6 +41,49 @@ func (t *transcript) script() (_ sqltext.Script, complete bool) {
 		t.partial = t.partial || t.read.RunsOthers()
 	}
 	return *t.read, !t.partial
+}
+
+// running returns the statements up to the one that DuckDB is binding, if the table that it loads now serves no other. It
+// returns none if that is not certain. A transaction loads each table only once, for all of its later statements.
+func (t *transcript) running() []string {
+	script, complete := t.script()
+	statements := script.Statements()
+	if t.log != nil {
+		statements = t.log.upToRunning(statements, complete)
+	}
+
+	if isInTransaction(statements) {
+		return nil
+	}
+	return statements
+}
+
+// mayDelete reports whether rows may be deleted from a table that DuckDB is loading now.
+func (t *transcript) mayDelete() bool {
+	if statements := t.running(); len(statements) > 0 {
+		current := sqltext.Read(statements[len(statements)-1])
+		return current.Deletes() || current.Mentions("execute")
+	}
+	script, complete := t.script()
+	return !complete || script.Deletes()
+}
+
+var (
+	// beginsTransaction matches any line, because statements can run together in the log.
+	beginsTransaction = regexp.MustCompile(`(?im)^\s*(?:/\*.*\*/\s*)?(?:begin|start\s+transaction)\b`)
+	endsTransaction   = regexp.MustCompile(`(?i)^(?:commit|rollback|abort|end)\b`)
+)
+
+func isInTransaction(statements []string) bool {
+	for _, statement := range slices.Backward(statements) {
+		if beginsTransaction.MatchString(statement) {
+			return true
+		}
+		if endsTransaction.MatchString(statement) {
+			return false
+		}
+	}
+	return false
 }
 
 // matches reports whether the statements so far contain a pattern.

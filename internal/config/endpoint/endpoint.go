@@ -29,6 +29,11 @@ const (
 	RelayHeader = "X-Korvet-Relay"
 	// StoreHeader comes with the list of namespaces, and has the scheme of the tables' store, such as file or s3.
 	StoreHeader = "X-Korvet-Store"
+	// CopyHeader, in a request for a copied table, asks for a version with every acknowledged record, from which a DELETE
+	// is complete. In the response it is CopyComplete, or else says why a DELETE must not run.
+	CopyHeader = "X-Korvet-Copy"
+	// CopyComplete is a value of CopyHeader.
+	CopyComplete = "complete"
 	// CauseHeader repeats why a request for a file has failed, because the response to HEAD has no body.
 	CauseHeader = "X-Korvet-Cause"
 )

@@ -30,6 +30,11 @@ func (s Script) Mentions(name string) bool {
 	return s.contains(func(tokens statement, i int) bool { return strings.EqualFold(tokens[i].text, name) })
 }
 
+// Deletes reports whether a statement may remove rows from a table.
+func (s Script) Deletes() bool {
+	return s.contains(func(tokens statement, i int) bool { return tokens[i].is("delete truncate") })
+}
+
 // ReadsHistory reports whether a statement may depend on when a table's snapshots were made: through time travel, a
 // function such as iceberg_snapshots, or a transaction of its own.
 func (s Script) ReadsHistory() bool {

@@ -69,8 +69,3 @@ func (s Script) DefinesNames() bool {
 	}
 	return tokens[0].is("create drop alter") && tokens.at(kind).is("view macro function")
 }
-
-// BeginsTransaction reports whether a statement does so.
-func (s Script) BeginsTransaction() bool {
-	return slices.ContainsFunc(s.statements, func(tokens statement) bool { return tokens[0].is("begin start") })
-}

@@ -122,16 +122,24 @@ func (c *Catalog) commit(q *call, namespace, name string, ch *change) (*tables.S
 	return s, err
 }
 
-// apply commits a change that the ACLs allow.
-func (c *Catalog) apply(q *call, tier *remote.Tier, entry metadata.Table, ch *change) (*tables.State, error) {
-	if c.settings.ReadOnly {
-		return nil, problem{
+// refuseCommits returns nil if this catalog accepts commits to a table.
+func (c *Catalog) refuseCommits(entry metadata.Table) error {
+	switch {
+	case c.settings.ReadOnly:
+		return problem{
 			http.StatusForbidden, "ForbiddenException",
 			"korvet.storage.remote.catalog.read-only is set: this broker does not accept commits",
 		}
+	case c.servesFiles(entry):
+		return problem{http.StatusForbidden, "ForbiddenException", tablefiles.WriteAdvice}
 	}
-	if c.servesFiles(entry) {
-		return nil, problem{http.StatusForbidden, "ForbiddenException", tablefiles.WriteAdvice}
+	return nil
+}
+
+// apply commits a change that the ACLs allow.
+func (c *Catalog) apply(q *call, tier *remote.Tier, entry metadata.Table, ch *change) (*tables.State, error) {
+	if err := c.refuseCommits(entry); err != nil {
+		return nil, err
 	}
 
 	q.extendDeadline(c.settings.CommitTimeout + enginecommit.ApplyTimeout + 5*time.Second)

@@ -21,6 +21,8 @@ type LiveTables interface {
 	Load(ctx context.Context, entry metadata.Table) (*overlay.View, error)
 	// LoadTogether returns views of one moment, by their tables' locations. With an error, it may return some or none.
 	LoadTogether(ctx context.Context, entries []metadata.Table) (map[string]*overlay.View, error)
+	// AwaitCopy returns once the table itself has every record that was acknowledged before. An error has its cure.
+	AwaitCopy(ctx context.Context, entry metadata.Table) error
 }
 
 // namespaces returns the names of the catalog's namespaces.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
@@ -17,6 +18,13 @@ import (
 type fixedViews struct{ loads atomic.Int64 }
 
 func (*fixedViews) Sync(context.Context, string, func(string) bool) error { return nil }
+
+func (*fixedViews) AwaitCopy(_ context.Context, entry metadata.Table) error {
+	if entry.Name == "busy" {
+		return errors.New("the worker\nis behind")
+	}
+	return nil
+}
 
 func (v *fixedViews) Load(_ context.Context, entry metadata.Table) (*overlay.View, error) {
 	v.loads.Add(1)
@@ -95,6 +103,26 @@ func TestAQueryGetsTheViewsThatWerePinnedForIt(t *testing.T) {
 		w.catalog.ServeHTTP(response, httptest.NewRequestWithContext(c.ctx, http.MethodGet, "/v1/namespaces/"+c.path, nil))
 		if got := response.Body.String(); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %.300s, want %s", c.path, got, c.want)
+		}
+	}
+}
+
+func TestALoadForADeleteSaysWhetherTheTableIsComplete(t *testing.T) {
+	t.Parallel()
+	live := func() LiveTables { return &fixedViews{} }
+	writable := newFixture(t, Settings{Live: live}, "orders", "busy")
+	readOnly := newFixture(t, Settings{Live: live, ReadOnly: true}, "orders")
+	for _, c := range []struct {
+		catalog     *fixture
+		table, want string
+	}{
+		{writable, "orders", endpoint.CopyComplete},
+		{writable, "busy", "the worker is behind"},
+		{readOnly, "orders", "read-only is set"},
+	} {
+		got := c.catalog.send("GET", "/v1/namespaces/korvet/tables/"+c.table, "", endpoint.CopyHeader+": "+endpoint.CopyComplete)
+		if answer := got.header.Get(endpoint.CopyHeader); got.status != http.StatusOK || !strings.Contains(answer, c.want) {
+			t.Errorf("%s: got %d and %q, want %q", c.table, got.status, answer, c.want)
 		}
 	}
 }

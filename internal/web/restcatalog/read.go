@@ -119,6 +119,10 @@ func (c *Catalog) loadTable(q *call) error {
 	if c.isLive(q.names[0]) {
 		return c.loadLive(q)
 	}
+	if err := c.prepareDelete(q); err != nil {
+		return err
+	}
+
 	entry, s, err := c.state(q)
 	if err != nil {
 		return err

@@ -111,6 +111,9 @@ func (l *fileLoad) openTable(ctx context.Context, d destination) {
 		topic.Records += end
 	}
 
+	sendsTextAsIs := topic.Encoders.Value == nil && !l.Input.readsRows() && l.Schemas.ofTopic.Value.Name == ""
+	l.Input.checksColumns = d.hasColumns() && sendsTextAsIs
+
 	if len(d) == 0 && l.DryRun {
 		l.env.Warn("the topic does not exist or you may not read its settings, so its limits and types are not checked")
 	}

@@ -27,6 +27,7 @@ type Input struct {
 	Tombstones             bool
 	CSV                    rows.CSV
 	HasKey, HasPartition   bool               // Key and Partition are given
+	HasFormat              bool               // Format is given, and is not merely the default
 	Headers                []kgo.RecordHeader // added to every record
 
 	encoders      messages.Encoders
@@ -104,19 +105,26 @@ func (i *Input) read(in io.Reader, each func(line int, r *kgo.Record) error) err
 func (i *Input) readByLine(in io.Reader, emit func(line int, text []byte) error) error {
 	isJSON := i.Format == "json" || i.encoders.Value != nil
 	open := spanningJSON{checkSize: i.checkSize}
+	guard := indentGuard{emit: emit}
 	err := readLines(in, i.checkSize, func(line int, text []byte) error {
 		switch {
 		case open.text == nil && i.skips(text, isJSON):
 			return nil
 		case isJSON:
 			return open.add(line, text, i.Separator, emit)
+		case i.HasFormat:
+			return emit(line, bytes.Clone(text))
 		}
-		return emit(line, bytes.Clone(text))
+		return guard.add(line, bytes.Clone(text))
 	})
-	if err == nil && open.text != nil {
+
+	switch {
+	case err != nil:
+		return err
+	case open.text != nil:
 		return emit(open.line, open.text)
 	}
-	return err
+	return guard.flush()
 }
 
 // skips reports whether a line holds no record.

@@ -1,6 +1,8 @@
 package loader
 
 import (
+	"bytes"
+	"compress/gzip"
 	"fmt"
 	"io"
 	"strings"
@@ -48,6 +50,50 @@ func TestRecordInput(t *testing.T) {
 		})
 		if got != c.want || (err == nil) != (c.problem == "") || !strings.Contains(fmt.Sprint(err), c.problem) {
 			t.Errorf("%.50q: got %.50q and %v, want %q and %q", c.input, got, err, c.want, c.problem)
+		}
+	}
+}
+
+func TestJSONThatSpansLinesIsNotSentLineByLine(t *testing.T) {
+	const array = "[\n  {\n    \"id\": 1\n  }\n]\n"
+	var packed bytes.Buffer
+	packer := gzip.NewWriter(&packed)
+	_, _ = io.WriteString(packer, array) // A buffer never fails.
+	_ = packer.Close()
+
+	read := func(flags Input, input string) (lines int, _ error) {
+		err := flags.read(strings.NewReader(input), func(int, *kgo.Record) error {
+			lines++
+			return nil
+		})
+		return lines, err
+	}
+	for _, input := range []string{
+		array, packed.String(), "\xef\xbb\xbf" + strings.ReplaceAll(array, "\n", "\r\n"), "\n\n  " + array,
+		"\xff\xfe[\x00\n\x00]\x00", "{\n\"a\": NaN\n}\n{\n}", "\x1e{\n}", "[ {\n} ]", "[\n1,\n2\n]",
+		`[{"id":1},` + "\n" + `{"id":2}]`, `[{"id":1}` + "\n" + `,{"id":2}]`, `{"a": 1,` + "\n" + ` "b": 2}`,
+		`{"data": [` + "\n\n" + `{`,
+	} {
+		for _, flags := range []Input{{}, {Separator: ":"}, {KeyFields: []string{"id"}}} {
+			if lines, err := read(flags, input); lines > 0 || !strings.Contains(fmt.Sprint(err), "--format documents") {
+				t.Errorf("%q: %d lines were sent, and then: %v", input, lines, err)
+			}
+		}
+	}
+
+	if lines, err := read(Input{}, "{}\n"+array); lines != 1 || !strings.Contains(fmt.Sprint(err), "line 2 begins JSON") {
+		t.Errorf("after a whole object, %d lines were sent, and then: %v", lines, err)
+	}
+	if lines, err := read(Input{Format: "lines", HasFormat: true}, array); lines != 5 || err != nil {
+		t.Errorf("with --format lines, %d lines were sent: %v", lines, err)
+	}
+
+	for input, want := range map[string]int{
+		"{}\n[1]\n": 2, `{"id":1,` + "\n" + `{"id":2}`: 2, `{"id":"cut` + "\n{}": 2, `{}` + "\n" + `{"id":1`: 2,
+		"[INFO] started\n[2027-01-08 06:00] ready": 2, "the response was:\n" + array: 6,
+	} {
+		if lines, err := read(Input{}, input); lines != want || err != nil {
+			t.Errorf("%q: %d lines were sent, want %d: %v", input, lines, want, err)
 		}
 	}
 }

@@ -81,8 +81,6 @@ func (o *Options) Load(ctx context.Context, e *process.Env, topic string) (*Resu
 		return nil, err
 	}
 	o.Input.topicLimit = sync.OnceValue(func() int { return p.findLimit(ctx, !o.DryRun) })
-	o.Input.checksColumns = p.destination.hasColumns() && o.Input.encoders.Value == nil &&
-		!o.Input.readsRows() && o.Schemas.ofTopic.Value.Name == ""
 
 	l := fileLoad{Options: o, env: e, producer: p, sources: inputs, start: start, result: Result{Topic: topic}}
 	err = l.run(ctx)

@@ -37,6 +37,7 @@ func (f *produceFlags) defineInput(flags *pflag.FlagSet) {
 
 func (f *produceFlags) validateInput(changed func(string) bool, warn func(string)) error {
 	in := &f.options.Input
+	in.HasFormat = changed("format")
 	in.HasKey = changed("key")
 	in.HasPartition = changed("partition")
 	in.Separator = cmdline.ExpandTabs(in.Separator)

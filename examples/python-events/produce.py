@@ -34,6 +34,7 @@ def main() -> None:
         {
             "bootstrap.servers": os.getenv("KORVET_BOOTSTRAP_SERVER", "localhost:9092"),
             "enable.idempotence": True,  # so that a retry cannot store an event twice
+            "partitioner": "murmur2_random",  # places keys as Java and korvet's own producers do
         }
     )
     errors: list[KafkaError] = []

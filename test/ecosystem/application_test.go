@@ -12,10 +12,11 @@ func TestAnApplicationsSettingsWorkInJavaLibrdkafkaAndPsql(t *testing.T) {
 	harness.PostgresClient(t, "psql")
 	s := initialized.Start(t, "")
 	s.Run("korvet topics create orders stock-eu payroll")
+	s.Run("korvet topics create placed --partitions 5")
 
 	// The name needs escapes in each of the three formats.
 	const name = `it's "é\`
-	s.Run(fmt.Sprintf("korvet users create-app %q --write orders --read 'orders,stock-*' --dir 'my app'", name))
+	s.Run(fmt.Sprintf("korvet users create-app %q --write orders,placed --read 'orders,placed,stock-*' --dir 'my app'", name))
 	java := fmt.Sprintf(`tool() { java -Xmx128m -cp %q "org.apache.kafka.tools.$1" "${@:2}" --command-config 'my app/java.properties' `+
 		`--bootstrap-server "$(sed -n s/^bootstrap.servers=//p 'my app/java.properties')"; }; `, harness.KafkaClassPath(t))
 	const kcat = "kcat -F 'my app/librdkafka.properties' "
@@ -28,6 +29,11 @@ func TestAnApplicationsSettingsWorkInJavaLibrdkafkaAndPsql(t *testing.T) {
 	s.Expect(java+fmt.Sprintf("tool consumer.ConsoleConsumer --topic orders --from-beginning --max-messages 2 --group %q", name), both)
 	s.Expect(kcat+fmt.Sprintf("-G %q -o beginning -c 2 -q orders", name+"-report"), both)
 	s.Expect(psql+`'SELECT string_agg("from", $$+$$ ORDER BY 1) FROM orders'`, "java+kcat")
+
+	// CRC32 and murmur2 disagree on most of these keys.
+	s.Run("seq 20 | sed 's/$/:{}/' | tee keyed | korvet produce placed -K :")
+	s.Run(kcat + "-P -t placed -K : -l keyed")
+	s.Expect(kcat+`-C -t placed -e -q -f '%k %p\n' | sort -u | wc -l | sed 's/.*/<&>/'`, "<20>")
 
 	s.Refuse("echo x | "+kcat+"-P -t stock-eu", "uthorization failed")
 	s.Refuse(psql+"'SELECT * FROM payroll'", "payroll")

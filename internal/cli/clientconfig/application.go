@@ -99,7 +99,11 @@ func (a Application) Librdkafka() string {
 	}
 
 	// Unlike in Java, a retry could otherwise duplicate or reorder records.
-	return strings.Join(append(lines, "enable.idempotence=true"), "\n") + "\n"
+	lines = append(lines, "enable.idempotence=true")
+
+	// Java and korvet's own producers place keys by murmur2, and librdkafka by CRC32 unless it is told otherwise.
+	lines = append(lines, "partitioner=murmur2_random")
+	return strings.Join(lines, "\n") + "\n"
 }
 
 // Psql returns the variables for psql and other programs that are built on libpq, as a shell script. It is empty if the

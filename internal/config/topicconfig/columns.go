@@ -39,6 +39,7 @@ type ColumnFormat struct {
 	Paths       bool // a declared name with dots is also a path into nested objects
 	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
 	Leftovers   bool // an auto table may get the column _kafka_misfits
+	Defaults    bool // columns learn the defaults that schemas state
 }
 
 // ColumnFormat returns what the topic's settings and the storage format allow now.
@@ -52,6 +53,7 @@ func (e *Effective) ColumnFormat() ColumnFormat {
 	}
 	f.Paths = true
 	f.Leftovers = e.Allows(MisfitsColumn)
+	f.Defaults = e.Allows(SchemaDefaults)
 	return f
 }
 

@@ -38,6 +38,8 @@ var (
 	// MisfitsColumn lets a typed table have the column _kafka_misfits, which keeps, by path and as JSON, the values that
 	// got no column.
 	MisfitsColumn = Feature{"tables with the column _kafka_misfits", 9}
+	// SchemaDefaults lets a column's comment store the default that rows get if their schema lacks the field.
+	SchemaDefaults = Feature{"defaults in the rows of older schemas", 9}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

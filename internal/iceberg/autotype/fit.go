@@ -126,6 +126,7 @@ func (r *Rules) decide(c datafile.Column, s *Shape) datafile.Column {
 func (r *Rules) replace(c, with datafile.Column) datafile.Column {
 	r.note(Replaced)
 	with.Name, with.Aliases = c.Name, c.Aliases
+	with.Defaults = c.Defaults
 	return with
 }
 

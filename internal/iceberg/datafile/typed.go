@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"encoding/json"
 	"slices"
 )
 
@@ -50,6 +51,15 @@ type Column struct {
 	// Undecided marks a primitive column that has had no real value, and whose type the first may change. Data files do
 	// not store this either.
 	Undecided bool
+	Defaults  []Default // not stored in data files
+}
+
+// Default is the value of a field in the records of one type whose own schema lacks the field. Tables store it as JSON.
+type Default struct {
+	Value json.RawMessage `json:"value"`
+	// Names are those of the record type. If it has none, Fields has the names of its first fields instead.
+	Names  []string `json:"of,omitempty"`
+	Fields []string `json:"with,omitempty"`
 }
 
 // Leaves counts the Parquet columns that store the column.

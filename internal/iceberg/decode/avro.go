@@ -51,7 +51,9 @@ func (known avroCompiler) compile(t *schema.AvroType) *avroNode {
 		n.typ.Fields = make([]Field, len(t.Fields))
 		for i, f := range t.Fields {
 			n.children = append(n.children, known.compile(f.Type))
-			n.typ.Fields[i] = Field{Name: f.Name, Aliases: f.Aliases, Type: n.children[i].typ, stated: f.Default}
+			n.typ.Fields[i] = Field{
+				Name: f.Name, Aliases: f.Aliases, Type: n.children[i].typ, readDefault: avroDefault(f, n.children[i]),
+			}
 		}
 	case schema.AvroEnum:
 		known[t] = n

@@ -90,8 +90,9 @@ func (s *connectSchema) compile(depth int) *Type {
 	case "map":
 		t = mapOf(s.Keys.compile(depth+1), s.Values.compile(depth+1))
 	case "struct":
-		for i := range s.Fields {
-			t.Fields = append(t.Fields, Field{Name: s.Fields[i].Field, Type: s.Fields[i].compile(depth + 1), stated: s.Fields[i].Default})
+		t.title = s.Name
+		for _, f := range s.Fields {
+			t.Fields = append(t.Fields, Field{Name: f.Field, Type: f.compile(depth + 1), readDefault: jsonDefault(f.Default)})
 		}
 		t.indexNames()
 		if len(t.byName) < len(t.Fields) { // a name is repeated

@@ -262,13 +262,25 @@ func (c *jsonSchemaCompiler) properties(t *Type, d description) {
 	}
 
 	t.Kind = datafile.Struct
+	t.title = recordTitle(d.direct)
 	for _, name := range names {
-		t.Fields = append(t.Fields, Field{Name: name, stated: statedDefault(direct[name])})
+		t.Fields = append(t.Fields, Field{Name: name, readDefault: jsonDefault(statedDefault(direct[name]))})
 	}
 	t.indexNames()
 	for i, name := range names {
 		t.Fields[i].Type = c.compile(description{direct: direct[name], all: all[name]})
 	}
+}
+
+// recordTitle returns the title of the first subschema that has properties. The title beside a reference or a union
+// describes the use of a record, and not its type.
+func recordTitle(nodes subschemas) string {
+	for _, n := range nodes {
+		if len(n.Properties) > 0 {
+			return n.Title
+		}
+	}
+	return ""
 }
 
 // byProperty returns the names of the properties in the order in which they were written, and their subschemas.

@@ -30,6 +30,7 @@ type Type struct {
 	// interpret turns a cell of the encoded type, which is not null, into one of this type.
 	interpret func(*datafile.Cell)
 	byName    map[string]int // the indexes of Fields, for JSON
+	title     string         // of a record that is not Avro's; see Names
 }
 
 // Branch identifies an Avro type among the branches of a union.
@@ -47,7 +48,7 @@ type Field struct {
 	Tag     string   // recognizes a renamed Protobuf field (see tagOf); empty in Connect's schemas
 	Type    *Type
 
-	stated any // its default, in a form that encodes as JSON; see Default
+	readDefault defaultReader // nil without a default
 }
 
 func primitive(k datafile.Kind) *Type { return &Type{Kind: k} }

@@ -15,8 +15,6 @@ const (
 	TimesAsText = "times_as_text"
 	// UnsortedTimes is about times as text that may also sort wrongly, for example because of their offsets.
 	UnsortedTimes = "unsorted_times"
-	// MissingDefault is about rows that are null because their schema lacks a field with a default.
-	MissingDefault = "missing_default"
 )
 
 // BackfillProperty is in the metadata that the catalog serves while a backfill keeps queries from reading the table's

@@ -37,7 +37,10 @@ func LacksValues(files *manifest.Files, s *State, format typedcolumns.Format) (l
 		missedFields := file.NeedsBackfill(columns, untyped) || file.MissedFields(format)
 		lacks = lacks || missedFields
 
-		missed := slices.Concat(file.MissedChanges(columns), file.MissedLeftovers(columns), file.MissedWaiting(replacements))
+		missed := slices.Concat(
+			file.MissedChanges(columns), file.MissedLeftovers(columns), file.MissedWaiting(replacements),
+			file.MissedDefaults(replacements),
+		)
 		for _, id := range missed {
 			incomplete[id] = true
 		}
@@ -47,7 +50,43 @@ func LacksValues(files *manifest.Files, s *State, format typedcolumns.Format) (l
 			}
 		}
 	}
-	return lacks || len(incomplete) > 0, incomplete
+	lacks = lacks || len(incomplete) > 0 || len(WithUnlearnedDefaults(files, columns, format)) > 0
+	return lacks, incomplete
+}
+
+// WithUnlearnedDefaults returns the locations of the files that must be read again, so that the columns learn the defaults
+// of their records' schemas. Such a default then starts a backfill of its own.
+//
+// Most tables have no default to learn, so a large one is not rewritten just to find out. Only the newest files with each
+// column are read. They have the latest schemas, and an Avro record also leads to the other versions of its subject.
+func WithUnlearnedDefaults(files *manifest.Files, columns []typedcolumns.Column, format typedcolumns.Format) map[string]bool {
+	hasSchemas := slices.ContainsFunc(columns, typedcolumns.Column.MayHaveDefaults)
+	if !format.Defaults || !hasSchemas || !files.Any((*manifest.File).PredatesDefaults) {
+		return nil
+	}
+
+	var rows, bytes int64
+	candidates := slices.Collect(files.All())
+	for _, f := range candidates {
+		rows += f.Rows
+		bytes += f.Bytes
+	}
+	if !IsSmall(int64(len(candidates)), rows, bytes) {
+		candidates = nil
+		for _, c := range columns {
+			if c.MayHaveDefaults() {
+				candidates = append(candidates, files.NewestWith(c.ID)...)
+			}
+		}
+	}
+
+	locations := map[string]bool{}
+	for _, f := range candidates {
+		if f.PredatesDefaults() {
+			locations[f.Location] = true
+		}
+	}
+	return locations
 }
 
 // Census returns the counts for typedcolumns.Set.Review. It returns false while files await a backfill for the set's

@@ -107,6 +107,9 @@ func (s *State) WithSchema(schema *iceberg.Schema, more ...table.Update) (table.
 	if slices.ContainsFunc(columns, typedcolumns.Column.HoldsLeftovers) {
 		properties[leftoversMark] = "korvet 0.8.0 and earlier cannot fill this table's columns"
 	}
+	if slices.ContainsFunc(columns, typedcolumns.Column.NeedsFormat9) {
+		properties[commentsMark] = "korvet 0.8.0 and earlier cannot fill this table's columns"
+	}
 	if len(properties) > 0 {
 		updates = append(updates, table.NewSetPropertiesUpdate(properties))
 	}

@@ -12,6 +12,9 @@ const autoMark = EpochsProperty + "needs-format-8-auto"
 // leftoversMark marks the tables with a column for the values that have no other, which earlier versions would not fill.
 const leftoversMark = EpochsProperty + "needs-format-9-misfits"
 
+// commentsMark marks the tables with a column that is typedcolumns.Column.NeedsFormat9.
+const commentsMark = EpochsProperty + "needs-format-9-columns"
+
 // A table's history is its rows below the log start. Queries see them, and consumers do not. See
 // docs/adr/deleted-records.md.
 

@@ -148,7 +148,9 @@ func (s *State) parseProperty(name, text string) (err error) {
 		return err
 	}
 
-	marks := []string{columnsMark, HistoryMark, RunsMark, DecodingMark, PrefixMark, ValuesMark, autoMark, leftoversMark}
+	marks := []string{
+		columnsMark, HistoryMark, RunsMark, DecodingMark, PrefixMark, ValuesMark, autoMark, leftoversMark, commentsMark,
+	}
 	isMark := slices.Contains(marks, name)
 	if of, ok := strings.CutPrefix(name, EpochsProperty); ok && !isMark {
 		p, err := strconv.ParseInt(of, 10, 32)

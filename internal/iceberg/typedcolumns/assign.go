@@ -17,6 +17,7 @@ type assignment struct {
 	slots
 	writer     string
 	identities []*identity // by slot; nil without a writer
+	lineage    *lineage    // likewise
 
 	// inline is the type whose fields are directly the columns, and inlineBranch is its index in the union, or none.
 	// inline is nil if every branch has a column of its own instead. See branches.go.
@@ -41,6 +42,7 @@ func assign(columns []knownAs, at level, t *decode.Type, h history) *assignment 
 	a.ambiguous = u.ambiguous(h.writer)
 
 	l, fieldOf := u.lineage(), map[*identity]int{}
+	a.lineage = l
 	for i, f := range a.fields {
 		id := l.byUse[use{h.writer, f.Name}]
 		if id == nil { // The lineage does not follow the fields of a branch that is not inline.

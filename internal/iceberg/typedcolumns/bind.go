@@ -31,12 +31,13 @@ type binding struct {
 	source     slot // where the value is, if it fills a field of a struct or a top-level column
 	// parts has a binding for each of the column's fields (byFields, byEntries), for each of the union's branches
 	// (byBranch), or for the refined form (refined).
-	parts    []binding
-	unheld   []slot       // the slots that have no column, whose values are counted as lost
-	id       int          // of the column
-	leaves   int          // how many primitive fields the column has
-	json     *decode.Type // for viaJSON: the type that reads JSON into the column's cells
-	widestID int          // for viaJSON: the column's id if it is a decimal of 38 digits; see Set.overflow
+	parts     []binding
+	fallbacks []fallback   // for the struct's fields that the writer lacks
+	unheld    []slot       // the slots that have no column, whose values are counted as lost
+	id        int          // of the column
+	leaves    int          // how many primitive fields the column has
+	json      *decode.Type // for viaJSON: the type that reads JSON into the column's cells
+	widestID  int          // for viaJSON: the column's id if it is a decimal of 38 digits; see Set.overflow
 }
 
 // bind chooses the conversion from a writer's type to a column, and likewise for everything nested in them. writer
@@ -92,6 +93,13 @@ func (b *binding) bindFields(to *datafile.Column, writer string) {
 			b.parts[i].source = slots.places[field]
 		}
 	}
+
+	for i := range to.Fields {
+		if f := &to.Fields[i]; f.Defaults != nil && b.parts[i].conversion == absent {
+			read := func(raw []byte) datafile.Cell { return readDefault(f, raw) }
+			b.fallbacks = appendFallbacks(b.fallbacks, i, f, namesOf(f, f.Name)[0], b.from, read)
+		}
+	}
 }
 
 func (b *binding) bindJSON(to *datafile.Column) {
@@ -118,8 +126,10 @@ func sameCells(from *decode.Type, to *datafile.Column) bool {
 
 // rootBinding is the plan for filling all top-level columns of a source from one writer's type.
 type rootBinding struct {
-	columns []columnBinding
-	unheld  []slot
+	columns   []columnBinding
+	unheld    []slot
+	fallbacks []fallback
+	paths     []pathInto
 }
 
 // columnBinding is the binding of one top-level column.
@@ -168,7 +178,7 @@ func bindRoot(columns []Column, source Source, t *decode.Type, writer string) *r
 		}
 	}
 
-	r := &rootBinding{unheld: slots.unheld(matched)}
+	r := &rootBinding{unheld: slots.unheld(matched), paths: pathsIntoDefaults(columns, source)}
 	for position := range columns {
 		c := &columns[position]
 		if c.Source != source || c.input == plainJSON {
@@ -185,6 +195,8 @@ func bindRoot(columns []Column, source Source, t *decode.Type, writer string) *r
 			b.source = slots.places[field]
 			b.coerced = b.path != "" || c.takesJSONOf(&b.binding)
 			r.columns = append(r.columns, b)
+		} else if c.Defaults != nil {
+			r.fallbacks = appendFallbacks(r.fallbacks, position, &c.Column, c.Field, t, c.readDefault)
 		}
 	}
 	return r

@@ -147,6 +147,9 @@ func (c Column) NeedsFormat3() bool {
 	return c.Source != Value || c.input != plainJSON || c.path || c.kind > kindTimestampSeconds
 }
 
+// NeedsFormat9 reports whether korvet 0.8.0 would not recognize the column's comment.
+func (c Column) NeedsFormat9() bool { return c.HasDefaults() }
+
 // UsesIDUpTo reports whether the column, or a field that was added to it, has an uncommitted id that is at most lastID.
 // If lastID is the highest id that the table has assigned by now, another commit has taken that id meanwhile.
 func (c Column) UsesIDUpTo(lastID int) bool { return c.firstNewID != 0 && c.firstNewID <= lastID }

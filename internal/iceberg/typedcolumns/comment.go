@@ -26,6 +26,8 @@ const (
 	// undecidedNote lists the undecided parts of a column, each as the names that lead there, as in ".tags.element". The
 	// column itself is "".
 	undecidedNote = ", type not yet known of "
+	// defaultsNote has the defaults of the column's parts, by the same paths.
+	defaultsNote = ", with the defaults "
 )
 
 var (
@@ -51,14 +53,17 @@ func (c Column) Comment() string {
 	if paths := undecidedPaths(&c.Column); paths != nil {
 		text += undecidedNote + encode(paths)
 	}
+	if defaults := defaultsByPath(&c.Column); defaults != nil {
+		text += defaultsNote + encode(defaults)
+	}
 	if c.Aliases != nil {
 		text += aliasesNote + encode(c.Aliases)
 	}
 	return text
 }
 
-func encode(names any) string {
-	text, _ := json.Marshal(names) // strings cannot fail to encode
+func encode(note any) string {
+	text, _ := json.Marshal(note) // Strings and valid JSON cannot fail to encode.
 	return string(text)
 }
 
@@ -105,20 +110,42 @@ func (c *Column) parseSource(text string) bool {
 	in, rest := cutAny(rest, inputNotes)
 	c.input = input(in)
 	rest, c.path = strings.CutPrefix(rest, pathNote)
-	if list, ok := strings.CutPrefix(rest, undecidedNote); ok {
-		var paths []string
-		rest, ok = cutJSON(list, &paths)
-		if !ok {
-			return false
-		}
-		visitFields(&c.Column, "", func(f *datafile.Column, path string) {
-			f.Undecided = !f.Kind.Nested() && slices.Contains(paths, path)
-		})
+	rest, ok := c.parseFieldNotes(rest)
+	if !ok {
+		return false
 	}
 	if list, ok := strings.CutPrefix(rest, aliasesNote); ok {
 		return json.Unmarshal([]byte(list), &c.Aliases) == nil && len(c.Aliases) > 0
 	}
 	return rest == "" && (c.Field != "" || c.input != plainJSON || c.HoldsLeftovers())
+}
+
+// parseFieldNotes reads the notes on the column's parts with which a text begins, and returns the rest.
+func (c *Column) parseFieldNotes(text string) (rest string, ok bool) {
+	var undecided []string
+	var defaults map[string][]datafile.Default
+	notes := []struct {
+		prefix string
+		value  any
+	}{{undecidedNote, &undecided}, {defaultsNote, &defaults}}
+
+	rest = text
+	for _, note := range notes {
+		if value, found := strings.CutPrefix(rest, note.prefix); found {
+			if rest, ok = cutJSON(value, note.value); !ok {
+				return "", false
+			}
+		}
+	}
+	if rest == text {
+		return rest, true
+	}
+
+	visitFields(&c.Column, "", func(f *datafile.Column, path string) {
+		f.Undecided = !f.Kind.Nested() && slices.Contains(undecided, path)
+		f.Defaults = defaults[path]
+	})
+	return rest, true
 }
 
 // cutJSON decodes the JSON value with which a text begins, and returns the rest.

@@ -100,7 +100,7 @@ func (s *Set) overflow(f field, id int, at Position) {
 // withText returns a copy of a column in which the field with an id is a String.
 func withText(c datafile.Column, id int) (_ datafile.Column, found bool) {
 	if c.ID == id {
-		return datafile.Column{Name: c.Name, Kind: datafile.String, Aliases: c.Aliases}, true
+		return datafile.Column{Name: c.Name, Kind: datafile.String, Aliases: c.Aliases, Defaults: c.Defaults}, true
 	}
 
 	c.Fields = slices.Clone(c.Fields)

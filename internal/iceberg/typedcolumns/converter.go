@@ -119,6 +119,7 @@ func (v *converter) convertStruct(b *binding, from, to *datafile.Cell) {
 			autotype.Enclose(v.unheld[earlier:], autotype.Step{Name: []byte(f.source.name)})
 		}
 	}
+	v.putFallbacks(b.fallbacks, from, to.Items)
 	v.noteUnheld(b, from)
 }
 

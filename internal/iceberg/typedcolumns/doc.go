@@ -62,6 +62,9 @@
 //     city to the column town.
 //  9. Shredder.putDecoded has a converter carry out the plan, and the column town gets "Oslo".
 //
+// If the writer lacks a column's field, the binding has a fallback instead, which fills the cell with the default that
+// another version has stated. The column's comment stores that too.
+//
 // A shredder caches its bindings, so further records of the writer take only the first and the last step.
 //
 // example_test.go runs both examples.

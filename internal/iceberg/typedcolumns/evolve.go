@@ -59,7 +59,7 @@ func (s *Set) Declare(types map[string]string) {
 func (s *Set) declare(want Column) {
 	c := s.target(want.key())
 	if c != nil {
-		want.Aliases = c.Aliases
+		want.Aliases, want.Defaults = c.Aliases, c.Defaults
 		if c.input != plainJSON {
 			want.input = schemaOrJSON
 		}
@@ -113,8 +113,24 @@ func (s *Set) replace(c Column) {
 		earlier.Role = Retired
 	}
 	s.dropEmpty(c.key())
-	c.Name, c.Role = s.freeName(c.key().columnName()+"_pending_"+c.typeName()), Pending
+	c.Name, c.Role = s.pendingName(&c), Pending
 	s.add(c)
+}
+
+// refill is replace for a column that keeps its declaration, if it has one.
+func (s *Set) refill(c Column) {
+	c.origin = max(c.origin, widened)
+	s.replace(c)
+}
+
+// awaitBackfill makes a column pending that was just added, because older rows have values for it.
+func (s *Set) awaitBackfill(c *Column) {
+	delete(s.names, strings.ToLower(c.Name))
+	c.Name, c.Role = s.pendingName(c), Pending
+}
+
+func (s *Set) pendingName(c *Column) string {
+	return s.freeName(c.key().columnName() + "_pending_" + c.typeName())
 }
 
 // Promoted returns a copy in which pending columns have taken over their fields' names.
@@ -122,7 +138,7 @@ func (s *Set) Promoted() *Set { return s.promoted(func(*Column) bool { return tr
 
 // WithoutBackfill returns a copy in which each primary column that no data file contains has been replaced by its
 // pending column. No row has a value of such a field, so there is nothing to backfill. Paths are excluded, because
-// older rows may have their values nested in another field.
+// older rows may have their values nested in another field, and so are the columns that give older rows a default.
 func (s *Set) WithoutBackfill(inFiles func(id int) bool) *Set {
 	empty := map[field]bool{}
 	for _, c := range s.Columns() {
@@ -130,7 +146,7 @@ func (s *Set) WithoutBackfill(inFiles func(id int) bool) *Set {
 			empty[c.key()] = true
 		}
 	}
-	return s.promoted(func(c *Column) bool { return empty[c.key()] && !c.path }).Pruned(inFiles)
+	return s.promoted(func(c *Column) bool { return empty[c.key()] && !c.path && c.Defaults == nil }).Pruned(inFiles)
 }
 
 // promoted returns a copy in which the pending columns that are ready have become primary. Each takes the name of the
@@ -145,7 +161,7 @@ func (s *Set) promoted(ready func(pending *Column) bool) *Set {
 
 		switch old := p.find(c.key(), Primary); {
 		case old == nil:
-			c.Name = p.freeName(p.wantedName(c.key()))
+			c.Name = p.freeName(p.wantedName(field{c.Source, c.fieldName()}))
 		// The field's values are spread over the old column and its variants. The old column becomes one more variant,
 		// so that the variants together still have every value.
 		case old.origin == inferred && p.find(c.key(), Variant) != nil:

@@ -63,6 +63,7 @@ func withoutReplaced(fields []iceberg.NestedField, columns []Column) []iceberg.N
 // if table has exactly those already. It adds them to the set as if they were real, so the set must not be used
 // afterwards.
 func (s *Set) Expect(ctx context.Context, registry schema.Subjects, table *iceberg.Schema) (*iceberg.Schema, error) {
+	s.format.Defaults = false // They could make a column pending, and no row needs them yet.
 	existing := s.Columns()
 	var registered bool
 	for _, source := range []Source{s.format.valueSource(), Key} {

@@ -23,6 +23,7 @@ type Format struct {
 	Paths       bool // a declared name with dots is also a path into nested objects
 	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
 	Leftovers   bool // an auto table may get the column MisfitsColumn
+	Defaults    bool // columns learn the defaults that schemas state
 }
 
 // Format returns the format that the set learns by.

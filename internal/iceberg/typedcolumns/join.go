@@ -31,6 +31,9 @@ type joiner struct {
 	changed   bool           // the column's type or entries have changed
 	replaced  bool           // Iceberg does not allow the change under the same field ids
 
+	takesDefaults bool // fields learn their defaults
+	gainedDefault bool // a struct that older rows have has a new default, so the column needs a backfill
+
 	// These describe the top-level column, for restore: plain JSON has never filled it, and it has been widened.
 	onlySchemas, widened bool
 }
@@ -111,6 +114,7 @@ func (j *joiner) unrollFields(t *decode.Type, h history) (columns []datafile.Col
 		}
 	}
 	j.name(columns, a)
+	j.learnDefaults(columns, a)
 	return columns
 }
 
@@ -161,7 +165,7 @@ func (j *joiner) restore(c datafile.Column, t *decode.Type, h history) (_ datafi
 
 	j.leaves = trial.leaves + 1
 	j.changed, j.replaced = true, true
-	own.Aliases = c.Aliases
+	own.Aliases, own.Defaults = c.Aliases, c.Defaults
 	return own, true
 }
 
@@ -212,7 +216,8 @@ func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Col
 func (j *joiner) decide(c datafile.Column, t *decode.Type, h history) datafile.Column {
 	j.leaves += c.Leaves()
 	own := j.create(c.Name, t, h)
-	own.ID, own.Aliases = c.ID, c.Aliases
+	own.ID = c.ID
+	own.Aliases, own.Defaults = c.Aliases, c.Defaults
 	j.replaced = j.replaced || c.Kind != datafile.String || own.Kind != datafile.String
 	return own
 }
@@ -240,5 +245,6 @@ func (j *joiner) joinFields(columns []datafile.Column, a *assignment) []datafile
 	}
 
 	j.name(columns, a)
+	j.gainedDefault = j.learnDefaults(columns, a) || j.gainedDefault
 	return columns
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/schema"
@@ -84,6 +85,10 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 	defer s.mu.Unlock()
 
 	j := joiner{nameBytes: s.limits.NameBytes, auto: s.auto, leaves: s.freeLeaves(), spare: s.maxLeaves()}
+	j.takesDefaults = s.format.Defaults && source != Key // A default would make different keys look alike.
+	before, firstNewID := slices.Clone(s.list), s.nextID
+	hasOlderRows := slices.ContainsFunc(s.list, func(c Column) bool { return c.Source == source && c.FromSchema() })
+
 	targets, names := targetsOf(s.list, source)
 	keys := make([]field, len(targets))
 	for i, position := range targets {
@@ -98,7 +103,7 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 		if place.field == none {
 			j.around[0] = nil
 		}
-		j.changed, j.replaced = false, false
+		j.changed, j.replaced, j.gainedDefault = false, false, false
 
 		if column := a.matched[i]; column >= 0 {
 			s.extend(&j, s.target(keys[column]), f.Type, a.history(i), p.at)
@@ -119,6 +124,10 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 		if c := s.target(keys[column]); setNames(&c.Column, c.Field, names) {
 			s.version++
 		}
+	}
+	if j.takesDefaults {
+		s.learnDefaults(a, keys, firstNewID, hasOlderRows)
+		s.refillPaths(before, source)
 	}
 }
 
@@ -156,13 +165,25 @@ func targetsOf(columns []Column, source Source) (positions []int, names []knownA
 	return positions, names
 }
 
+// reusedName precedes the number in the key of a field that has the former name of another.
+const reusedName = "#"
+
+// fieldName returns the name that the column's field first had in records.
+func (c *Column) fieldName() string {
+	if c.input != schemaOnly || c.Aliases == nil {
+		return c.Field
+	}
+	name, _, _ := strings.Cut(c.Field, reusedName)
+	return name
+}
+
 // addDecoded returns the key of a field's new column.
 func (s *Set) addDecoded(j *joiner, source Source, f decode.Field, h history) field {
 	c := Column{Field: f.Name, Source: source, input: schemaOnly}
 	c.setType(j.create("", f.Type, h))
 	// A renamed field keeps its first name as its key. A new field that reuses the name town gets the key town#2.
 	for n := 2; s.target(c.key()) != nil; n++ {
-		c.Field = f.Name + "#" + strconv.Itoa(n)
+		c.Field = f.Name + reusedName + strconv.Itoa(n)
 	}
 	c.Name = s.plainName(field{source, f.Name})
 	s.add(c)
@@ -188,6 +209,8 @@ func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history, at Po
 	switch {
 	case j.replaced || addsToEntries(&c.Column):
 		s.widenFor(at, c)
+	case j.gainedDefault:
+		s.refill(c)
 	case j.changed:
 		s.changeInPlace(target, c)
 	}

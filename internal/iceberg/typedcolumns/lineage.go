@@ -59,10 +59,11 @@ func (h history) uniform(t *decode.Type) bool {
 
 // identity is one field, or one branch of a union, through all versions and under all its names.
 type identity struct {
-	uses     []use        // its name in each version that has it, oldest first
-	versions []version    // its type in each of those versions
-	last     decode.Field // the field as the latest of those versions declares it
-	live     bool         // the version that was added last has the field
+	uses       []use         // its name in each version that has it, oldest first
+	versions   []version     // its type in each of those versions
+	last       decode.Field  // the field as the latest of those versions declares it
+	statements []statedField // its declaration in each of those versions
+	live       bool          // the version that was added last has the field
 }
 
 // lineage has the identities of a record's fields, or of a union's branches. It is built by adding the versions in
@@ -106,6 +107,7 @@ func (l *lineage) add(v *version, prefix string, rules []rule) {
 		}
 		id.uses = append(id.uses, u)
 		id.versions = append(id.versions, version{v.writer, v.number, f.Type})
+		id.statements = append(id.statements, statedField{v.writer, v.typ, &fields[i]})
 		id.last, id.live = f, true
 		l.byName[f.Name] = id
 		if l.byUse[u] == nil { // A subject can have one schema as two versions. The first one counts.

@@ -16,6 +16,8 @@ type Replacement struct {
 	Earlier []Column
 	// Converts means that converting the cells of Earlier gives what the backfill will write, as from long to double.
 	Converts bool
+	// GainsDefaults means that this does not hold for the nulls in Earlier, which may stand for a default.
+	GainsDefaults bool
 }
 
 // Replacements lists the fields that have a pending column.
@@ -32,6 +34,7 @@ func (s *Set) Replacements() (list []Replacement) {
 		}
 
 		r := Replacement{Name: promoted[i].Name, Pending: c, Earlier: earlierColumns(columns, c.key())}
+		r.GainsDefaults = gainsDefaults(&c, r.Earlier)
 		r.Converts = len(r.Earlier) > 0 && !c.Declared() && !isSpread(columns, r.Earlier[len(r.Earlier)-1])
 		for _, earlier := range r.Earlier {
 			r.Converts = r.Converts && !earlier.Declared() && converts(&earlier.Column, &c.Column)

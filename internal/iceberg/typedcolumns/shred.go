@@ -295,6 +295,8 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 		}
 	}
 
+	v.putFallbacks(r.fallbacks, value.Cell, s.cells)
+	s.putPathDefaults(r.paths)
 	if v.exceeded() {
 		s.clear(source)
 		return 1, false

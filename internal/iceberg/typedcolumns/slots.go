@@ -30,6 +30,7 @@ type slot struct {
 	field  int    // the index in the record, or none for the whole value or branch
 	name   string // the name for a new column, without the branch: issuer for Card/issuer
 	typ    *decode.Type
+	record *decode.Type // that has the field
 
 	isBranch bool // the slot is a whole branch, as Card and /Card are
 }
@@ -122,7 +123,7 @@ func (s *slots) add(place slot, f decode.Field) {
 func (s *slots) addFields(l level, t *decode.Type, branch int, prefix string) {
 	record := l.record(t)
 	for i, f := range record.Fields {
-		place := slot{branch: branch, field: i, name: f.Name}
+		place := slot{branch: branch, field: i, name: f.Name, record: record}
 		if record != t {
 			place.field = none
 		}

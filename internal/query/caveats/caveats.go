@@ -37,9 +37,8 @@ type tableKey struct {
 
 // findings is what a sample of a table's rows has shown. It is never modified once it is complete.
 type findings struct {
-	basis    basis
-	times    map[int]timeText // by column id
-	defaults map[int]string   // by column id: the default that older rows lack, in SQL
+	basis basis
+	times map[int]timeText // by column id
 }
 
 // basis describes a table at the time of a sample.
@@ -57,7 +56,7 @@ func (b basis) holdsFor(now basis) bool {
 
 // NewFinder returns a finder that has read nothing.
 func NewFinder() *Finder {
-	size := func(f *findings) int64 { return int64(findingBytes * (1 + len(f.times) + len(f.defaults))) }
+	size := func(f *findings) int64 { return int64(findingBytes * (1 + len(f.times))) }
 	searchSize := func(search) int64 { return 2 * findingBytes }
 	return &Finder{
 		known:    lru.New[tableKey](lru.Options[*findings]{MaxBytes: cacheBytes, Size: size}),
@@ -136,9 +135,6 @@ func (f *findings) notices(t *table) (list []notices.Notice) {
 	for _, c := range t.columns {
 		if text, found := f.times[c.ID]; found && !c.Declared() {
 			list = append(list, text.notice(t, c))
-		}
-		if literal, found := f.defaults[c.ID]; found {
-			list = append(list, defaultNotice(c, literal))
 		}
 	}
 	return list

@@ -1,7 +1,6 @@
 package caveats
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,27 +23,22 @@ const (
 // examine reads a sample of the rows, unless the columns and manifests rule out every finding.
 func (t *table) examine(ctx context.Context) (*findings, error) {
 	times := newTimeSurvey(t)
-	defaults := newDefaultSurvey(t)
-	if len(times.columns) > 0 || defaults != nil {
+	if len(times.columns) > 0 {
 		for _, f := range t.chooseFiles(times.columns) {
-			err := t.readEnds(ctx, f, typedcolumns.DataColumns(times.columns), func(row *datafile.Row) error {
-				times.add(row)
-				return defaults.add(ctx, row)
-			})
+			err := t.readEnds(ctx, f, typedcolumns.DataColumns(times.columns), times.add)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", f.Location, err)
 			}
 		}
 	}
 
-	return &findings{basis: t.basis, times: times.result(), defaults: defaults.result()}, nil
+	return &findings{basis: t.basis, times: times.result()}, nil
 }
 
-// chooseFiles returns the files to read, oldest first. They include one for the newest column, and one for a column of
-// times that the others lack.
+// chooseFiles returns the files to read, oldest first. They include one for a column of times that the others lack.
 func (t *table) chooseFiles(times []typedcolumns.Column) []file {
 	chosen := slices.Clone(t.spread(sampledFiles))
-	for _, c := range append(slices.Clone(times), t.columns[max(len(t.columns)-1, 0):]...) {
+	for _, c := range times {
 		covered := slices.ContainsFunc(chosen, func(f file) bool { return f.has(c) })
 		if i := t.newestWith(c); !covered && i >= 0 && len(chosen) < 2*sampledFiles {
 			chosen = append(chosen, t.files[i])
@@ -55,25 +49,17 @@ func (t *table) chooseFiles(times []typedcolumns.Column) []file {
 
 // readEnds passes the first and the last rows of a file to do, with the cells of some columns. It includes deleted rows,
 // and may pass a row twice.
-func (t *table) readEnds(ctx context.Context, f file, typed []datafile.Column, do func(*datafile.Row) error) error {
+func (t *table) readEnds(ctx context.Context, f file, typed []datafile.Column, do func(*datafile.Row)) error {
 	src := t.Scanner.Source(f.Location)
 	index, err := datafile.OpenTyped(ctx, src, f.Bytes, typed)
 	if err != nil {
 		return err
 	}
 
-	var failed error
-	take := func(row *datafile.Row) {
-		if failed == nil {
-			failed = do(row)
-		}
-	}
 	if f.runs == nil {
-		err = readFileEnds(ctx, index, src, f, take)
-	} else {
-		err = readRunEnds(ctx, index, src, f, take)
+		return readFileEnds(ctx, index, src, f, do)
 	}
-	return cmp.Or(err, failed)
+	return readRunEnds(ctx, index, src, f, do)
 }
 
 func readFileEnds(ctx context.Context, index *datafile.File, src datafile.Source, f file, do func(*datafile.Row)) error {

@@ -112,10 +112,6 @@ func TestTwinsWarnUntilAllAreNamed(t *testing.T) {
 		[]string{"SELECT sum(coalesce(amount, amount_2)) FROM t", "FROM t", "SELECT sum(n) AS amount FROM t"})
 }
 
-func TestAMissingDefaultWarnsUntilItIsSupplied(t *testing.T) {
-	expect(t, response(t, "", `{"tier":"a"}`, notice(notices.MissingDefault, "tier")), "its cure",
-		[]string{"SELECT tier FROM t", "FROM t WHERE tier = 'basic'"},
-		[]string{"FROM t", "SELECT coalesce(tier, 'basic') AS tier FROM t ORDER BY tier", "FROM t WHERE ifnull(t.tier, 'a') = 'a'"})
 }
 
 func TestTheZoneIsNamedIfTheResultDependsOnIt(t *testing.T) {

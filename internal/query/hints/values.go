@@ -44,8 +44,6 @@ func (t *loadedTable) touches(n notices.Notice) bool {
 		return slices.ContainsFunc(uses, misreadsTimes)
 	case notices.UnsortedTimes:
 		return slices.ContainsFunc(uses, misreadsTimes) || slices.ContainsFunc(uses, sorts)
-	case notices.MissingDefault:
-		return slices.ContainsFunc(uses, func(u sqltext.Use) bool { return !isOneOf(u.Function, "coalesce ifnull") })
 	}
 
 	readsColumn := n.Column == "" || t.script.NamesColumn(n.Column) || t.script.ReadsAllColumns()

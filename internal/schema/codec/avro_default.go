@@ -8,6 +8,15 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
+// AvroDefault returns a field's default in Avro's binary encoding. It returns false if the field has none that suits its
+// type.
+func AvroDefault(field schema.AvroField) ([]byte, bool) {
+	const maxSteps = 1 << 20
+	e := avroEncoder{document: &document{}, steps: maxSteps}
+	ok := field.HasDefault && e.constant(field.Type, field.Default, 0)
+	return e.out, ok
+}
+
 // missing writes a field's default, or null if it has none but may be null.
 func (e *avroEncoder) missing(field schema.AvroField) error {
 	if e.constant(field.Type, field.Default, 0) {

@@ -49,8 +49,8 @@ func (f *File) Format() (format typedcolumns.Format, known bool) {
 }
 
 // formatFlags lists the flags that are stored with each file. Their positions are stored, so a new flag goes last.
-func formatFlags(f *typedcolumns.Format) [6]*bool {
-	return [...]*bool{&f.RawValues, &f.ValueSchema, &f.KeySchema, &f.Debezium, &f.Flattened, &f.Auto}
+func formatFlags(f *typedcolumns.Format) [7]*bool {
+	return [...]*bool{&f.RawValues, &f.ValueSchema, &f.KeySchema, &f.Debezium, &f.Flattened, &f.Auto, &f.Defaults}
 }
 
 func encodeTally(t *typedcolumns.Tally) map[int]int64 {

@@ -22,6 +22,7 @@ type Reconversion struct {
 	inEntries   map[int][]int         // files that may lack one of these fields, which are below the lists and maps of a column
 	leftovers   bool                  // files with values that no cell has, if the table has no column for those yet
 	mixed       []int                 // files that have not counted the quoted values in one of these text fields
+	unlearned   map[string]bool       // the locations of tables.WithUnlearnedDefaults
 	registered  map[schema.ID]bool    // files that missed one of these schemas
 }
 
@@ -63,6 +64,7 @@ func reconversionFor(
 	r.format = &format
 	r.leftovers = format.Leftovers && s.Auto() && !slices.ContainsFunc(r.columns, typedcolumns.Column.HoldsLeftovers)
 	r.mixed = mixedFields(files, s)
+	r.unlearned = tables.WithUnlearnedDefaults(files, r.columns, format)
 	r.registered = registered(ctx, schemas, files.MissingSchemas())
 	return r
 }
@@ -92,7 +94,7 @@ func (r *Reconversion) Needs(f *manifest.File) bool {
 	if oldRevision || hasRetired || len(f.MissedChanges(r.columns)) > 0 || (r.leftovers && f.HasLeftovers()) {
 		return true
 	}
-	if f.MayLackSpellings(r.mixed) {
+	if f.MayLackSpellings(r.mixed) || r.unlearned[f.Location] {
 		return true
 	}
 	for column, fields := range r.inEntries {

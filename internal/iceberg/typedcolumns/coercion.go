@@ -1,0 +1,39 @@
+package typedcolumns
+
+import (
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
+	"github.com/korvet-io/korvet/internal/util/jsonscan"
+)
+
+// coercion converts JSON to a type that does not adapt to its values.
+type coercion struct {
+	kind kind
+	typ  *decode.Type // reads the JSON; nil if member.coerce does
+}
+
+func (c *Column) coercion() coercion {
+	switch c.kind {
+	case kindTyped:
+		return coercion{c.kind, decode.ColumnType(&c.Column)}
+	case kindDecimalBytes:
+		return coercion{c.kind, decode.DecimalFromBytes(c.Precision, c.Scale)}
+	}
+	return coercion{kind: c.kind}
+}
+
+// read fills a cell from a JSON value, which may be missing. It returns false if the value does not convert.
+func (c coercion) read(arena *decode.Arena, raw []byte, cell *datafile.Cell) bool {
+	switch {
+	case jsonscan.IsNull(raw):
+		*cell = datafile.Cell{}
+		return true
+	case c.typ != nil:
+		arena.ReadJSON(c.typ, raw, cell)
+	default:
+		var m member
+		m.parse(raw)
+		*cell = m.coerce(c.kind)
+	}
+	return cell.Valid
+}

@@ -39,7 +39,7 @@ func LacksValues(files *manifest.Files, s *State, format typedcolumns.Format) (l
 
 		missed := slices.Concat(
 			file.MissedChanges(columns), file.MissedLeftovers(columns), file.MissedWaiting(replacements),
-			file.MissedDefaults(replacements),
+			file.MissedDefaults(replacements), file.MissedPlaceholders(columns),
 		)
 		for _, id := range missed {
 			incomplete[id] = true

@@ -16,6 +16,8 @@ type autoShredder struct {
 	// folded has the columns that a member fills if none has its exact name, by that name in lower case. The entry is nil
 	// for a field whose column is Empty.
 	folded [sources]map[string]*fieldColumns
+	// empties has the ids of the Empty columns, by the same names.
+	empties map[field]int
 	// deferred are the members of the current object that have no column under their exact names.
 	deferred []rawMember
 	// mayRepeat is set if the current object may have a name twice.
@@ -37,8 +39,10 @@ func (s *Shredder) indexAuto(all []Column) {
 	for source := range sources {
 		a.folded[source] = map[string]*fieldColumns{}
 	}
+	a.empties = map[field]int{}
 	for _, c := range all {
 		if c.Role == Empty {
+			a.empties[field{c.Source, autotype.Fold(c.Field)}] = c.ID
 			a.folded[c.Source][autotype.Fold(c.Field)] = nil
 		}
 	}

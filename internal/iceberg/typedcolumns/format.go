@@ -87,10 +87,11 @@ func (f Format) Omits(c Column) bool {
 // part is the data that one record has for one Source, such as its key or the row of its change event. It is a decoded
 // value, or the text of plain JSON. A value that has a JSON Schema is both.
 type part struct {
-	decode.Value        // if it has a schema
-	object       []byte // if it may be a JSON object
-	present      bool   // the record has bytes for it
-	absent       bool   // it is the row of an event that has none
+	decode.Value          // if it has a schema
+	object       []byte   // if it may be a JSON object
+	present      bool     // the record has bytes for it
+	absent       bool     // it is the row of an event that has none
+	unchanged    []string // the fields in which Debezium has sent its placeholder
 
 	at      Position       // of the record
 	outcome decode.Outcome // of the key or value that it is in
@@ -194,9 +195,11 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 
 	if r.decoding.Flattening.On {
 		r.readFlattened(value, in.Headers)
+		value.dropPlaceholders()
 	}
 	if r.unwraps {
 		r.unwrap(value)
+		r.parts[Row].dropPlaceholders()
 	}
 	return nil
 }
@@ -263,7 +266,7 @@ func (r *reader) setDocument(text []byte) {
 	if len(text) == 0 {
 		r.parts[Row].object, r.parts[Row].absent = noRow, true
 	} else {
-		r.parts[Row].Value = r.documents.Decode(text)
+		r.parts[Row].Value = r.documents.Decode(r.parts[Row].withoutPlaceholders(text))
 	}
 }
 

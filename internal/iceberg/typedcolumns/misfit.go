@@ -16,7 +16,7 @@ type Cause uint8
 
 // The causes. Up to Missing, the most serious come first.
 const (
-	Placeholder    Cause = iota // Debezium has sent its placeholder instead of the value
+	Placeholder    Cause = iota // Debezium has sent its placeholder instead of the value, so it is null
 	Truncation                  // the record says that the database's table was emptied
 	NoColumn                    // the field is beyond the limits
 	LostNumber                  // a column of numbers cannot hold this one, so it is null
@@ -68,7 +68,7 @@ type Misfits struct {
 	Held []int64
 	// Spelled counts, by id, those of them that are text and spell a number or a boolean.
 	Spelled []autotype.Spellings
-	// LastField is the highest id in the columns of the records that have leftovers.
+	// LastField is the highest id in the columns of the records that have leftovers or placeholders.
 	LastField int
 }
 

@@ -51,8 +51,8 @@ const (
 	// EntriesRevision is the first one whose files have every field below their columns' lists and maps, and that
 	// stores Misfits.LastField. It changed no cells.
 	EntriesRevision = 4
-	// ExactRevision is the first one that converts quoted values in an auto table, counts Misfits.Spelled, and keeps
-	// the values that do not fit in MisfitsColumn.
+	// ExactRevision is the first one that converts quoted values in an auto table, counts Misfits.Spelled, keeps the
+	// values that do not fit in MisfitsColumn, and has null for Debezium's placeholder.
 	ExactRevision = 5
 	// Revision is that of new files.
 	Revision = ExactRevision
@@ -118,7 +118,7 @@ func (s *Shredder) Count(t *Tally) {
 	t.Misfits.AddKeyForm(s.keyForm)
 	for _, m := range s.misfits {
 		t.Misfits.Count(m.Misfit, 1)
-		if m.Cause.IsLeftover() {
+		if m.Cause.IsLeftover() || m.Cause == Placeholder {
 			t.Misfits.LastField = max(s.lastID, datafile.HeaderValueID)
 		}
 	}

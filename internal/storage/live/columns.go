@@ -116,12 +116,30 @@ func (j *job) prepare(ctx context.Context) error {
 
 // useColumns sets the columns of the next pieces, and drops the earlier ones if they lack values for them.
 func (t *tail) useColumns(set *typedcolumns.Set) {
-	if !typedcolumns.OnlyAdds(t.written, set.Columns()) {
+	if !typedcolumns.OnlyAdds(t.written, set.Columns()) || t.missesPlaceholders(set.Columns()) {
 		t.dropPieces(0)
 	}
 	t.columns = set
 	t.written = set.Columns()
 	t.view = nil
+}
+
+// missesPlaceholders reports whether a new column may be that of a field in which the pieces have only placeholders. They
+// must then count those under that column.
+func (t *tail) missesPlaceholders(columns []typedcolumns.Column) bool {
+	written := typedcolumns.Written(t.written)
+	if len(typedcolumns.Written(columns)) == len(written) {
+		return false
+	}
+
+	var misfits typedcolumns.Misfits
+	for _, f := range t.files() {
+		f.AddMisfitsTo(&misfits)
+	}
+	return slices.ContainsFunc(misfits.Kinds(), func(kind typedcolumns.Misfit) bool {
+		hasColumn := slices.ContainsFunc(written, func(c typedcolumns.Column) bool { return c.ID == kind.Column })
+		return kind.Cause == typedcolumns.Placeholder && !hasColumn
+	})
 }
 
 // completeRows deals with rows of the table that await compaction or a backfill. Those of a small table join the tail.

@@ -47,11 +47,11 @@ type Untyped struct {
 	Generation, StableSince int64 // of the table's typedcolumns.Decoding
 }
 
-// NeedsBackfill reports whether the file lacks a pending column or one for its leftovers, or was written before the topic
-// had typed columns or its decoding. An engine's file counts as lacking every pending column, because the engine may have copied nulls from
-// a file that did.
+// NeedsBackfill reports whether the file lacks a pending column or one for its leftovers, has MissedPlaceholders, or was
+// written before the topic had typed columns or its decoding. An engine's file counts as lacking every pending column,
+// because the engine may have copied nulls from a file that did.
 func (f *File) NeedsBackfill(columns []typedcolumns.Column, untyped Untyped) bool {
-	if f.decodedOtherwise(untyped) || len(f.MissedLeftovers(columns)) > 0 {
+	if f.decodedOtherwise(untyped) || len(f.MissedLeftovers(columns)) > 0 || len(f.MissedPlaceholders(columns)) > 0 {
 		return true
 	}
 	isWritten := func(c typedcolumns.Column) bool { return c.Role != typedcolumns.Empty }

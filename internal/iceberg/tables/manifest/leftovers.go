@@ -10,13 +10,16 @@ import (
 // limits were raised, and the file must then be filled again.
 
 // leftovers returns the kinds of the file's leftovers.
-func (f *File) leftovers() (kinds []typedcolumns.Misfit) {
+func (f *File) leftovers() []typedcolumns.Misfit { return f.misfitKinds(typedcolumns.Cause.IsLeftover) }
+
+// misfitKinds returns the kinds of the file's leftovers and placeholders whose causes are wanted.
+func (f *File) misfitKinds(wanted func(typedcolumns.Cause) bool) (kinds []typedcolumns.Misfit) {
 	if f.Revision() >= typedcolumns.ExactRevision && f.tally()[lastFieldID] == 0 { // saves the search
 		return nil
 	}
 
 	for id := range f.tally() {
-		if kind, isMisfit := misfitAt(id); isMisfit && kind.Cause.IsLeftover() {
+		if kind, isMisfit := misfitAt(id); isMisfit && wanted(kind.Cause) {
 			kinds = append(kinds, kind)
 		}
 	}

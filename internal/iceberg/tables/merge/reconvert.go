@@ -16,6 +16,7 @@ import (
 type Reconversion struct {
 	oldRevision bool                  // korvet's files without a tally, or from before typedcolumns.SchemaRevision
 	engines     bool                  // engines' files, which may have copied the nulls of a missing schema
+	events      bool                  // files that may have uncounted placeholders, if the table has change events
 	format      *typedcolumns.Format  // files of another format whose records this one may fill
 	columns     []typedcolumns.Column // files for which one of these was not widened
 	retired     []typedcolumns.Column // files that have one of these
@@ -41,6 +42,7 @@ func ReconversionOf(s *tables.State) Reconversion {
 		columns:     columns,
 		retired:     needlessColumns(s),
 		oldRevision: slices.ContainsFunc(columns, typedcolumns.Column.FromSchema),
+		events:      s.HasEventColumns() || s.Decoding.Flattening.On,
 		engines:     s.Property(tables.MissedSchemasProperty) == "true",
 	}
 }
@@ -94,7 +96,7 @@ func (r *Reconversion) Needs(f *manifest.File) bool {
 	if oldRevision || hasRetired || len(f.MissedChanges(r.columns)) > 0 || (r.leftovers && f.HasLeftovers()) {
 		return true
 	}
-	if f.MayLackSpellings(r.mixed) || r.unlearned[f.Location] {
+	if f.MayLackSpellings(r.mixed) || r.unlearned[f.Location] || (r.events && f.MayHidePlaceholders(r.columns)) {
 		return true
 	}
 	for column, fields := range r.inEntries {

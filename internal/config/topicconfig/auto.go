@@ -21,16 +21,18 @@ func (e *Effective) WantsAutoTable(hasRows bool) bool {
 	return e.ColumnFormat().Auto && (e.autoChosen || isNew)
 }
 
-// checkAutoFormat refuses the settings that processes before storage format 8 do not know.
+// checkAutoFormat refuses the settings that processes before storage format 8 or 9 do not know.
 func (s *Schema) checkAutoFormat(topic string, own map[string]string) error {
 	if err := s.Require(AutoTables); err != nil && own[valueFormat] == AutoFormat {
 		return s.refuse(topic, own, valueFormat, "%s", err)
 	}
 
 	types, _ := parseColumns(own[remoteColumns])
-	declaresLocal := slices.Contains(slices.Collect(maps.Values(types)), localTimestamp)
-	if err := s.Require(LocalTimestamps); err != nil && declaresLocal {
-		return s.refuse(topic, own, remoteColumns, "%s", err)
+	features := map[string]Feature{localTimestamp: LocalTimestamps, localSeconds: LocalEpochs, localMicros: LocalEpochs}
+	for _, field := range slices.Sorted(maps.Keys(types)) {
+		if err := s.Require(features[types[field]]); err != nil {
+			return s.refuse(topic, own, remoteColumns, "%s", err)
+		}
 	}
 	return nil
 }

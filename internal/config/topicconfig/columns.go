@@ -14,14 +14,18 @@ const maxDeclaredColumns = 256
 var (
 	// format2Types are the types that every storage format has.
 	format2Types = []string{"boolean", "long", "double", "string", "json", "timestamp", "timestamp_s"}
-	columnTypes  = append(slices.Clone(format2Types), "timestamp_us", localTimestamp, "date")
+	columnTypes  = append(slices.Clone(format2Types), "timestamp_us", localTimestamp, localSeconds, localMicros, "date")
 
 	decimalType = regexp.MustCompile(`^(decimal(?:_bytes)?) *\( *(\d{1,2}) *, *(\d{1,2}) *\)$`)
 	openDecimal = regexp.MustCompile(`(?i): *decimal(_bytes)? *\( *\d+ *$`)
 )
 
-// localTimestamp declares a time without a zone.
-const localTimestamp = "timestamp_ntz"
+// These declare a time without a zone, whose numbers are milliseconds, seconds or microseconds.
+const (
+	localTimestamp = "timestamp_ntz"
+	localSeconds   = localTimestamp + "_s"
+	localMicros    = localTimestamp + "_us"
+)
 
 // maxPrecision is the most digits of an Iceberg decimal.
 const maxPrecision = 38

@@ -163,8 +163,8 @@ func table() []Setting {
 			Doc: "Declares column types for fields and nested paths, as in `price:decimal(10,2),user.id:long`, and " +
 				"turns typed columns on. The [types](column-types.md#declared-types) are `boolean`, `long`, `double`, " +
 				"`string`, `json`, `date`, `decimal(P,S)`, `decimal_bytes(P,S)`, `timestamp`, `timestamp_s`, " +
-				"`timestamp_us` and `timestamp_ntz`. A declared column is never widened: a value that does not convert is null. Changing " +
-				"a type backfills the table."},
+				"`timestamp_us`, `timestamp_ntz`, `timestamp_ntz_s` and `timestamp_ntz_us`. A declared column is never " +
+				"widened: a value that does not convert is null. Changing a type backfills the table."},
 		{Name: HistoryValues, Type: String, Default: KeepValues, Product: true, Effect: Active,
 			Choices: []string{KeepValues, DropValues},
 			Doc: "`drop` [empties the column `value`](../guides/retention.md#history-without-raw-values) in rows that have " +

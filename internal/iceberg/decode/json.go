@@ -158,7 +158,11 @@ func readText(t *Type, text []byte) datafile.Cell {
 func readNumber(t *Type, raw []byte) (c datafile.Cell) {
 	switch t.Kind {
 	case datafile.Decimal:
-		return parseDecimal(raw, t.Precision, t.Scale)
+		c = parseDecimal(raw, t.Precision, t.Scale)
+		if !c.Valid && t.takesComputed {
+			return parseComputed(raw, t.Precision, t.Scale)
+		}
+		return c
 	case datafile.Float:
 		f, _ := strconv.ParseFloat(string(raw), 32) // infinite when out of range
 		setFloat(&c, f)

@@ -24,9 +24,10 @@ type Type struct {
 	// version of the schema may have that type as a branch.
 	Branch *Branch
 
-	refined  *Type // the type that a new column gets instead of this one, or nil; see For
-	verbatim bool  // a cell's Bytes hold the value's JSON text
-	encoded  *Type // of a logical type: the type that is read first
+	refined       *Type // the type that a new column gets instead of this one, or nil; see For
+	verbatim      bool  // a cell's Bytes hold the value's JSON text
+	takesComputed bool  // see TakingComputed
+	encoded       *Type // of a logical type: the type that is read first
 	// interpret turns a cell of the encoded type, which is not null, into one of this type.
 	interpret func(*datafile.Cell)
 	byName    map[string]int // the indexes of Fields, for JSON

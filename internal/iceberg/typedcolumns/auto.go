@@ -119,7 +119,7 @@ func (c *Column) takeZoneOf(existing *Column) {
 	case existing == nil || existing.Kind == datafile.String:
 		c.Undecided = true
 	case existing.Kind == datafile.Date || existing.Kind == datafile.LocalTimestamp:
-		c.Kind, c.kind = datafile.LocalTimestamp, kindTyped
+		c.Kind = datafile.LocalTimestamp
 	}
 }
 

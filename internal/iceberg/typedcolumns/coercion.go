@@ -13,13 +13,24 @@ type coercion struct {
 }
 
 func (c *Column) coercion() coercion {
+	rule := coercion{kind: c.kind}
 	switch c.kind {
 	case kindTyped:
-		return coercion{c.kind, decode.ColumnType(&c.Column)}
+		rule.typ = decode.ColumnType(&c.Column)
 	case kindDecimalBytes:
-		return coercion{c.kind, decode.DecimalFromBytes(c.Precision, c.Scale)}
+		rule.typ = decode.DecimalFromBytes(c.Precision, c.Scale)
 	}
-	return coercion{kind: c.kind}
+
+	if c.Kind == datafile.Decimal && c.Declared() {
+		rule.typ = rule.typ.TakingComputed()
+	}
+	return rule
+}
+
+// ConvertsMore reports whether the column converts values that are null in the files from before ExactRevision: computed
+// floats to a declared decimal, or numbers to a declared time without a zone.
+func (c Column) ConvertsMore() bool {
+	return c.Declared() && (c.Kind == datafile.Decimal || c.Kind == datafile.LocalTimestamp)
 }
 
 // read fills a cell from a JSON value, which may be missing. It returns false if the value does not convert.

@@ -142,13 +142,22 @@ func (c Column) Declared() bool { return c.origin == declared }
 // fixedType reports whether plain JSON is converted to the column's type, instead of widening it.
 func (c *Column) fixedType() bool { return c.origin == declared || c.input != plainJSON }
 
+// isLocalEpoch reports whether the column has times without a zone, and reads numbers as a declaration says. Its kind is
+// then that of the same unit with a zone.
+func (c *Column) isLocalEpoch() bool {
+	hasUnit := c.kind == kindTimestampSeconds || c.kind == kindTimestampMicros || (c.kind == kindTimestamp && c.Declared())
+	return hasUnit && c.Kind == datafile.LocalTimestamp
+}
+
 // NeedsFormat3 reports whether korvet 0.2.0 would not recognize the column, and would write files without it.
 func (c Column) NeedsFormat3() bool {
-	return c.Source != Value || c.input != plainJSON || c.path || c.kind > kindTimestampSeconds
+	return c.Source != Value || c.input != plainJSON || c.path || c.kind > kindTimestampSeconds || c.isLocalEpoch()
 }
 
 // NeedsFormat9 reports whether korvet 0.8.0 would not recognize the column's comment.
-func (c Column) NeedsFormat9() bool { return c.HasDefaults() }
+func (c Column) NeedsFormat9() bool {
+	return c.HasDefaults() || (c.isLocalEpoch() && c.kind != kindTimestamp)
+}
 
 // UsesIDUpTo reports whether the column, or a field that was added to it, has an uncommitted id that is at most lastID.
 // If lastID is the highest id that the table has assigned by now, another commit has taken that id meanwhile.
@@ -166,7 +175,8 @@ func (c *Column) setKind(k kind) {
 
 // setType gives the column a type from a schema.
 func (c *Column) setType(t datafile.Column) {
-	if t.Kind != c.Kind {
+	dropsZone := c.Declared() && t.Kind == datafile.LocalTimestamp // see withZoneOf
+	if t.Kind != c.Kind && !dropsZone {
 		c.kind = kindTyped
 		for _, k := range []kind{kindBool, kindLong, kindDouble, kindString, kindTimestamp} {
 			if kindOf[k].stored == t.Kind {

@@ -84,7 +84,7 @@ func parseColumn(f iceberg.NestedField, inAuto bool) (Column, bool) {
 			continue
 		}
 		typed := k == kindTyped && (c.fixedType() || inAuto)
-		if kindOf[k].stored == typ.Kind || typed {
+		if kindOf[k].stored == typ.Kind || typed || c.isLocalEpoch() {
 			return c, true
 		}
 	}

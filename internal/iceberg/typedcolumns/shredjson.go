@@ -70,12 +70,7 @@ func (s *Shredder) index(position int) {
 		}
 	}
 
-	switch c.kind {
-	case kindTyped:
-		s.types[position] = decode.ColumnType(&c.Column)
-	case kindDecimalBytes:
-		s.types[position] = decode.DecimalFromBytes(c.Precision, c.Scale)
-	}
+	s.types[position] = c.coercion().typ
 }
 
 // putObject fills the cells of a JSON object. If a field is repeated, the last one wins, as in most JSON readers.
@@ -257,19 +252,8 @@ func (s *Shredder) putPaths(f *fieldColumns, raw []byte) (unfit int) {
 
 // putCoerced converts a JSON value, which may be missing, to a column's type. It returns false if that loses the value.
 func (s *Shredder) putCoerced(position int, raw []byte) bool {
-	cell := &s.cells[position]
-	if jsonscan.IsNull(raw) {
-		*cell = datafile.Cell{}
-		return true
-	}
-	if t := s.types[position]; t != nil {
-		s.converter.arena.ReadJSON(t, raw, cell)
-	} else {
-		var m member
-		m.parse(raw)
-		*cell = m.coerce(s.columns[position].kind)
-	}
-	return cell.Valid
+	rule := coercion{s.columns[position].kind, s.types[position]}
+	return rule.read(&s.converter.arena, raw, &s.cells[position])
 }
 
 // cell returns a member's cell for one of its field's columns. A Variant takes only the values of its own kind.

@@ -129,7 +129,7 @@ func (c *carrier) derive(carried *carriedColumn, original int, cells []datafile.
 	switch {
 	case column.FromSchema() && !column.Declared():
 		c.convert(carried, original, cell)
-	case from.Declared() && from.Kind == datafile.Timestamp && isNumeric(column.Kind):
+	case from.Declared() && kindOf[from.kind].stored == datafile.Timestamp && isNumeric(column.Kind):
 		c.putJSON(carried, epochJSON(from.kind, cell.Int))
 	default:
 		c.putJSON(carried, from.jsonOf(cell))

@@ -52,7 +52,7 @@ const (
 	// stores Misfits.LastField. It changed no cells.
 	EntriesRevision = 4
 	// ExactRevision is the first one that converts quoted values in an auto table, counts Misfits.Spelled, keeps the
-	// values that do not fit in MisfitsColumn, and has null for Debezium's placeholder.
+	// values that do not fit in MisfitsColumn, and has null for Debezium's placeholder. See also Column.ConvertsMore.
 	ExactRevision = 5
 	// Revision is that of new files.
 	Revision = ExactRevision

@@ -106,6 +106,12 @@ func TypeName(t iceberg.Type) string {
 // localTimestampName declares a time without a zone.
 const localTimestampName = "timestamp_ntz"
 
+// localTimestamps has the kinds of the declared times without a zone, by name.
+var localTimestamps = map[string]kind{
+	localTimestampName: kindTimestamp, localTimestampName + "_s": kindTimestampSeconds,
+	localTimestampName + "_us": kindTimestampMicros,
+}
+
 // declaredColumn returns a column of a type that a topic names, such as long or decimal(10,2).
 func declaredColumn(typeName string) (c Column, ok bool) {
 	name, arguments, _ := strings.Cut(typeName, "(")
@@ -116,11 +122,12 @@ func declaredColumn(typeName string) (c Column, ok bool) {
 		}
 	}
 
+	if k, isLocal := localTimestamps[name]; isLocal {
+		c.Kind, c.kind = datafile.LocalTimestamp, k
+	}
 	switch name {
 	case "date":
 		c.Kind, c.kind = datafile.Date, kindTyped
-	case localTimestampName:
-		c.Kind, c.kind = datafile.LocalTimestamp, kindTyped
 	case "decimal":
 		c.Kind, c.kind = datafile.Decimal, kindTyped
 	}

@@ -54,7 +54,8 @@ func (f *File) missedLeftover(c *typedcolumns.Column, kind typedcolumns.Misfit) 
 		_, isInColumn := c.PathTo(kind.Column)
 		return isOld && isInColumn
 	case kind.Cause != typedcolumns.NoColumn:
-		return false
+		mayBeInColumn := kind.Column == c.ID || kind.Column == 0
+		return isOld && mayBeInColumn && c.ConvertsMore()
 	case kind.Column == 0:
 		return !f.Counts(c.ID)
 	}
@@ -67,4 +68,11 @@ func (f *File) missedLeftover(c *typedcolumns.Column, kind typedcolumns.Misfit) 
 func (f *File) MayLackSpellings(fields []int) bool {
 	holds := func(id int) bool { return f.tally()[heldID+id] > 0 }
 	return f.Revision() < typedcolumns.ExactRevision && slices.ContainsFunc(fields, holds)
+}
+
+// MayLackConversions reports whether the file has not counted its misfits, and has nulls in a column that now converts
+// more values.
+func (f *File) MayLackConversions(columns []typedcolumns.Column) bool {
+	mayLack := func(c typedcolumns.Column) bool { return c.ConvertsMore() && f.Counts(c.ID) && f.Values(c.ID) < f.Rows }
+	return f.Revision() < typedcolumns.MisfitRevision && slices.ContainsFunc(columns, mayLack)
 }

@@ -96,7 +96,10 @@ func (r *Reconversion) Needs(f *manifest.File) bool {
 	if oldRevision || hasRetired || len(f.MissedChanges(r.columns)) > 0 || (r.leftovers && f.HasLeftovers()) {
 		return true
 	}
-	if f.MayLackSpellings(r.mixed) || r.unlearned[f.Location] || (r.events && f.MayHidePlaceholders(r.columns)) {
+	if f.MayLackSpellings(r.mixed) || f.MayLackConversions(r.columns) {
+		return true
+	}
+	if r.unlearned[f.Location] || (r.events && f.MayHidePlaceholders(r.columns)) {
 		return true
 	}
 	for column, fields := range r.inEntries {

@@ -1,6 +1,10 @@
 package readers_test
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
 
 func TestRowsOfAnOlderSchemaHaveTheDefault(t *testing.T) {
 	t.Parallel()
@@ -46,4 +50,39 @@ func TestRowsOfAnOlderSchemaHaveTheDefault(t *testing.T) {
 		answer{"SELECT count(*) FROM @changes WHERE active", "2", ""},
 		answer{"SELECT count(active) FROM @types", "1", ""},
 	)
+}
+
+func TestAFieldInAListHasItsDeclaredType(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	const setting = "remote.storage.iceberg.columns="
+	orders := []string{`{"items":[{"price":9.5},{"price":"free"}]}`, `{"items":[{"price":19.990000000000002}]}`}
+
+	a.run("", "topics", "create", "early", "--table", "auto", "--config", setting+"items.price:decimal(10,2),items.typo:long")
+	a.send("early", orders)
+	a.create("late", "auto", orders...)
+	a.awaitCopies()
+	a.run("", "topics", "alter", "late", "--config", setting+"items.element.price:decimal(10,2)")
+
+	for _, topic := range []string{"early", "late"} {
+		for _, namespace := range []string{"korvet_live.", "korvet."} {
+			a.awaitValue("SELECT sum(item.price)::TEXT FROM (SELECT unnest(items) AS item FROM "+namespace+topic+")", "29.49")
+			a.awaitValue("SELECT count(*) FROM (DESCRIBE "+namespace+topic+") WHERE column_name LIKE 'items%'", "1")
+		}
+	}
+
+	diagnosis := a.doctor(a.broker)
+	if !strings.Contains(diagnosis, "give no value their type: items.typo") {
+		t.Errorf("doctor printed: %s", diagnosis)
+	}
+}
+
+func (a *asker) awaitValue(query, want string) {
+	a.t.Helper()
+	eventually(a.t, func() error {
+		if got, said := a.post(query); got != want {
+			return fmt.Errorf("%s gives %q, want %q: %s", query, got, want, said)
+		}
+		return nil
+	})
 }

@@ -42,6 +42,7 @@ func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []F
 		}
 		gaps := t.ColumnGaps(typedcolumns.Format(topic.Config.ColumnFormat()))
 		findings = append(findings, gapFindings(topic, gaps)...)
+		findings = append(findings, declarationFindings(topic, t)...)
 		findings = append(findings, wrongResultFindings(topic, t)...)
 		if topic.Config.RemoteTypedColumns {
 			findings = append(findings, unfilledFindings(topic, t)...)
@@ -119,4 +120,19 @@ func gapFindings(topic *metadata.Topic, gaps inspect.ColumnGaps) (findings []Fin
 				"and add its settings to any tool that manages the topic"))
 	}
 	return findings
+}
+
+func declarationFindings(topic *metadata.Topic, t *inspect.Table) []Finding {
+	idle := t.IdleDeclarations(topic.Config.DeclaredColumns())
+	if len(idle) == 0 {
+		return nil
+	}
+
+	fix := "compare them with the types that 'korvet tables describe " + topic.Name + "' shows: a path needs a field that " +
+		"has had a value, inside structs, lists and maps, and only one declaration applies to each field"
+	if !topic.Config.ColumnFormat().NestedTypes {
+		fix = "run 'korvet upgrade', because a path through a list or a map needs storage format 9"
+	}
+	check := Check{Area: "columns", Subject: topic.Name}
+	return []Finding{check.Warn("these declared paths give no value their type: "+firstNames(idle), fix)}
 }

@@ -44,6 +44,7 @@ type ColumnFormat struct {
 	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
 	Leftovers   bool // an auto table may get the column _kafka_misfits
 	Defaults    bool // columns learn the defaults that schemas state
+	NestedTypes bool // a declared path gives its type to the nested field itself
 }
 
 // ColumnFormat returns what the topic's settings and the storage format allow now.
@@ -58,6 +59,7 @@ func (e *Effective) ColumnFormat() ColumnFormat {
 	f.Paths = true
 	f.Leftovers = e.Allows(MisfitsColumn)
 	f.Defaults = e.Allows(SchemaDefaults)
+	f.NestedTypes = e.Allows(NestedTypes)
 	return f
 }
 

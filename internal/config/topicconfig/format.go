@@ -41,6 +41,7 @@ var (
 	// SchemaDefaults lets a column's comment store the default that rows get if their schema lacks the field.
 	SchemaDefaults = Feature{"defaults in the rows of older schemas", 9}
 	LocalEpochs    = Feature{"columns declared as " + localSeconds + " or " + localMicros, 9}
+	NestedTypes    = Feature{"declared types of fields in lists and maps", 9}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

@@ -160,7 +160,7 @@ func table() []Setting {
 				"[keep their names](../guides/columns.md#fields-named-like-kafkas-columns). Changing it renames the " +
 				"columns of an existing table. To remove a prefix, set an empty value."},
 		{Name: remoteColumns, Type: List, Default: "", Product: true, Effect: Active, check: checkColumns,
-			Doc: "Declares column types for fields and nested paths, as in `price:decimal(10,2),user.id:long`, and " +
+			Doc: "Declares column types for fields and nested paths, as in `price:decimal(10,2),items.element.id:long`, and " +
 				"turns typed columns on. The [types](column-types.md#declared-types) are `boolean`, `long`, `double`, " +
 				"`string`, `json`, `date`, `decimal(P,S)`, `decimal_bytes(P,S)`, `timestamp`, `timestamp_s`, " +
 				"`timestamp_us`, `timestamp_ntz`, `timestamp_ntz_s` and `timestamp_ntz_us`. A declared column is never " +

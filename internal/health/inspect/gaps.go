@@ -50,6 +50,22 @@ func (t *Table) ColumnGaps(format typedcolumns.Format) (gaps ColumnGaps) {
 	return gaps
 }
 
+// IdleDeclarations returns the declared names with dots that give no value its type, although the table has rows.
+func (t *Table) IdleDeclarations(types map[string]string) []string {
+	if t.files == nil || t.files.DataFiles() == 0 {
+		return nil
+	}
+
+	columns := tables.TypedColumns(t.found.State.Metadata())
+	hasOwnColumn := func(name string) bool {
+		return slices.ContainsFunc(columns, func(c typedcolumns.Column) bool {
+			hasValues := func(f *manifest.File) bool { return f.Values(c.ID) > 0 }
+			return c.Field == name && (c.IsPending() || t.files.Any(hasValues))
+		})
+	}
+	return slices.DeleteFunc(typedcolumns.Unapplied(columns, types), hasOwnColumn)
+}
+
 // newestOwnFile returns the newest of korvet's files that end a partition, or nil.
 func (t *Table) newestOwnFile() (newest *manifest.File) {
 	for _, files := range t.files.Data {

@@ -89,7 +89,7 @@ func (r *Rules) note(change Change) { r.change = max(r.change, change) }
 
 func (r *Rules) fit(c datafile.Column, s *Shape) datafile.Column {
 	switch {
-	case !s.Decides():
+	case !s.Decides() || c.DeclaredType != "":
 	case c.Undecided:
 		return r.decide(c, s)
 	case c.Kind == datafile.Struct:

@@ -187,7 +187,7 @@ func (r *Rules) fitStruct(c datafile.Column, s *Shape) datafile.Column {
 // outgrowsStruct is asMap for a struct that is about to gain fields.
 func (r *Rules) outgrowsStruct(c *datafile.Column, added []Group, s *Shape) (_ datafile.Column, better bool) {
 	hasUnnamed := s.entries != nil && !s.entries.IsNull()
-	if len(added) == 0 && !hasUnnamed {
+	if (len(added) == 0 && !hasUnnamed) || c.HasDeclaredType() {
 		return datafile.Column{}, false
 	}
 

@@ -22,10 +22,11 @@ const (
 	TooLarge                // the value's cells, including the null ones, exceed the arena's budget
 	AsText                  // text holds the value, although its family has a type of its own
 	Widens                  // an integer column holds a number such as 2.0, but would have been a double had that come first
+	Excess                  // a declared type of numbers has too few digits for this one
 )
 
 // IsLoss reports whether the cell lacks a value that the record has.
-func (p Problem) IsLoss() bool { return p == Outgrown || p == Odd || p == Invalid || p == TooLarge }
+func (p Problem) IsLoss() bool { return p != Blank && p != AsText && p != Widens }
 
 // Remark describes a value that does not suit its place.
 type Remark struct {
@@ -46,13 +47,18 @@ type Plan struct {
 	exact   map[string]int // a struct's fields by the names of their members
 	folded  map[string]int // and the first field for each name in lower case
 	general *decode.Type   // reads the types that have no rule here
+	convert Conversion     // nil unless the field is declared
 }
 
-// NewPlan prepares a column, which must not be modified afterwards.
-func NewPlan(c *datafile.Column) *Plan {
+// NewPlan prepares a column, which must not be modified afterwards. declared returns the conversion of a field that has a
+// DeclaredType.
+func NewPlan(c *datafile.Column, declared func(*datafile.Column) Conversion) *Plan {
 	p := &Plan{column: c, leaves: c.Leaves(), member: memberNames(c)[0]}
 	for i := range c.Fields {
-		p.fields = append(p.fields, *NewPlan(&c.Fields[i]))
+		p.fields = append(p.fields, *NewPlan(&c.Fields[i], declared))
+	}
+	if c.DeclaredType != "" {
+		p.convert = declared(c)
 	}
 	if c.Kind == datafile.Struct {
 		p.exact, p.folded = indexFields(c.Fields)
@@ -193,6 +199,8 @@ func (r *Reader) read(p *Plan, at int, cell *datafile.Cell) (end int) {
 	switch {
 	case first == 'n':
 		return at + len("null")
+	case p.convert != nil:
+		return r.readDeclared(p, at, cell)
 	case first == '{' && kind == datafile.Struct:
 		return r.readStruct(p, at, cell)
 	case first == '{' && kind == datafile.Map && p.general == nil:

@@ -73,7 +73,7 @@ type review struct {
 
 func (v review) field(c datafile.Column, depth int) datafile.Column {
 	n := v.counts(c.ID)
-	if n.AreMixed() {
+	if n.AreMixed() && !c.HasDeclaredType() {
 		v.Leaves += c.Leaves() - 1
 		return v.replace(c, text(""))
 	}
@@ -89,7 +89,7 @@ func (v review) field(c datafile.Column, depth int) datafile.Column {
 }
 
 func (v review) text(c datafile.Column, n *Counts, depth int) datafile.Column {
-	if !v.narrows || !n.AreAlike() {
+	if !v.narrows || !n.AreAlike() || c.DeclaredType != "" {
 		return c
 	}
 

@@ -51,7 +51,10 @@ type Column struct {
 	// Undecided marks a primitive column that has had no real value, and whose type the first may change. Data files do
 	// not store this either.
 	Undecided bool
-	Defaults  []Default // not stored in data files
+
+	// These are not stored in data files either.
+	Defaults     []Default
+	DeclaredType string // of a nested field, as its topic spells it; empty without a declaration
 }
 
 // Default is the value of a field in the records of one type whose own schema lacks the field. Tables store it as JSON.
@@ -69,6 +72,16 @@ func (c *Column) Leaves() int {
 		n += c.Fields[i].Leaves()
 	}
 	return max(n, 1)
+}
+
+// HasDeclaredType reports whether the column, or a field nested in it, has a DeclaredType.
+func (c *Column) HasDeclaredType() bool {
+	for i := range c.Fields {
+		if c.Fields[i].HasDeclaredType() {
+			return true
+		}
+	}
+	return c.DeclaredType != ""
 }
 
 // Bounded reports whether a manifest can have bounds for the column. Engines disagree on the order of UUIDs, and

@@ -19,6 +19,7 @@ func (s *Set) learnAuto(objects iter.Seq2[Source, *part]) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.version
+	defer s.declareNested(s.nextID)
 	for source := range sources {
 		for _, m := range samples[source].Members() {
 			if len(s.ranks) < 2*s.limits.Columns {
@@ -222,8 +223,10 @@ func (s *Set) Review(m *Misfits) bool {
 		}
 	}
 
-	if s.version > before && m.leftoversBecomeText() {
-		s.retireLeftoversColumn()
+	// The objects around a declared field never become text.
+	hasDeclaredFields := slices.ContainsFunc(s.list, func(c Column) bool { return c.HasDeclaredType() })
+	if s.version > before && m.leftoversBecomeText() && !hasDeclaredFields {
+		s.retire(field{source: Leftovers}) // The backfill empties the map.
 	}
 	return s.version > before
 }

@@ -2,6 +2,7 @@ package typedcolumns
 
 import (
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
 )
 
@@ -32,7 +33,9 @@ func (s *Shredder) indexAuto(all []Column) {
 	a.on = true
 	for i := range s.columns {
 		if c := &s.columns[i]; c.Auto() {
-			a.plans[i] = autotype.NewPlan(&c.Column)
+			a.plans[i] = autotype.NewPlan(&c.Column, func(f *datafile.Column) autotype.Conversion {
+				return declarationOf(f).coercion().read
+			})
 		}
 	}
 
@@ -94,6 +97,7 @@ func (s *Shredder) putAuto(position int, raw []byte) {
 var (
 	lossCauses = [...]Cause{
 		autotype.Outgrown: NoColumn, autotype.Odd: Odd, autotype.Invalid: Unconverted, autotype.TooLarge: Unconverted,
+		autotype.Excess: LostNumber,
 	}
 	textCauses = [autotype.Families]Cause{
 		autotype.Booleans: BooleanAsText, autotype.Numbers: NumberAsText, autotype.LocalTimes: LocalTimeAsText,

@@ -12,15 +12,16 @@ import (
 type conversion uint8
 
 const (
-	absent    conversion = iota // the writer has no value for the column, so the cell is null
-	copied                      // the cell suits the column as it is
-	byFields                    // each field of a struct column is filled from its slot
-	byEntries                   // each element of a list, or each key and value of a map, is converted
-	byBranch                    // a union fills a column that is not a struct, from whichever branch is set
-	refined                     // the cell is first converted to its type's refined form: see package decode
-	asText                      // a string column gets the value as text, such as 7 or {"id":7}
-	asUTF8                      // Avro's bytes fill a string column: unchanged if they are UTF-8, and else in base64
-	viaJSON                     // any other pair, such as a long in a decimal column: written as JSON and read back
+	absent     conversion = iota // the writer has no value for the column, so the cell is null
+	copied                       // the cell suits the column as it is
+	byFields                     // each field of a struct column is filled from its slot
+	byEntries                    // each element of a list, or each key and value of a map, is converted
+	byBranch                     // a union fills a column that is not a struct, from whichever branch is set
+	refined                      // the cell is first converted to its type's refined form: see package decode
+	asText                       // a string column gets the value as text, such as 7 or {"id":7}
+	asUTF8                       // Avro's bytes fill a string column: unchanged if they are UTF-8, and else in base64
+	viaJSON                      // any other pair, such as a long in a decimal column: written as JSON and read back
+	asDeclared                   // a nested field follows its declaration, and counts the values that do not convert
 )
 
 // binding is the plan for converting the values of one writer's type to a column, or to a field nested in a column. It
@@ -30,13 +31,15 @@ type binding struct {
 	from       *decode.Type
 	source     slot // where the value is, if it fills a field of a struct or a top-level column
 	// parts has a binding for each of the column's fields (byFields, byEntries), for each of the union's branches
-	// (byBranch), or for the refined form (refined).
+	// (byBranch), for the refined form (refined), or for a value that needs no JSON (asDeclared).
 	parts     []binding
 	fallbacks []fallback   // for the struct's fields that the writer lacks
 	unheld    []slot       // the slots that have no column, whose values are counted as lost
 	id        int          // of the column
 	leaves    int          // how many primitive fields the column has
 	json      *decode.Type // for viaJSON: the type that reads JSON into the column's cells
+	declared  *Column      // for asDeclared: see declarationOf
+	coercion  coercion     // likewise
 	widestID  int          // for viaJSON: the column's id if it is a decimal of 38 digits; see Set.overflow
 }
 
@@ -46,6 +49,8 @@ func bind(from *decode.Type, to *datafile.Column, writer string) binding {
 	b := binding{from: from, id: to.ID, leaves: to.Leaves()}
 	fillsStruct := to.Kind == datafile.Struct && (from.IsRecord() || inStruct.branches(from) != nil)
 	switch {
+	case to.DeclaredType != "":
+		b.bindDeclared(to, writer)
 	case fillsStruct:
 		b.bindFields(to, writer)
 	case from.For(to.Kind) != from:
@@ -99,6 +104,15 @@ func (b *binding) bindFields(to *datafile.Column, writer string) {
 			read := func(raw []byte) datafile.Cell { return readDefault(f, raw) }
 			b.fallbacks = appendFallbacks(b.fallbacks, i, f, namesOf(f, f.Name)[0], b.from, read)
 		}
+	}
+}
+
+func (b *binding) bindDeclared(to *datafile.Column, writer string) {
+	b.conversion = asDeclared
+	b.declared = declarationOf(to)
+	b.coercion = b.declared.coercion()
+	if direct := bind(b.from, &b.declared.Column, writer); !b.declared.takesJSONOf(&direct) {
+		b.parts = []binding{direct}
 	}
 }
 

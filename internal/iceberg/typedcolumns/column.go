@@ -156,7 +156,7 @@ func (c Column) NeedsFormat3() bool {
 
 // NeedsFormat9 reports whether korvet 0.8.0 would not recognize the column's comment.
 func (c Column) NeedsFormat9() bool {
-	return c.HasDefaults() || (c.isLocalEpoch() && c.kind != kindTimestamp)
+	return c.HasDefaults() || c.HasDeclaredType() || (c.isLocalEpoch() && c.kind != kindTimestamp)
 }
 
 // UsesIDUpTo reports whether the column, or a field that was added to it, has an uncommitted id that is at most lastID.

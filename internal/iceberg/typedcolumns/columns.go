@@ -35,15 +35,16 @@ type Set struct {
 
 	decoding *Decoding // nil for the zero value
 
-	mu      sync.RWMutex
-	version int
-	nextID  int
-	list    []Column               // by id
-	fields  map[field][]int        // positions in list, except those of Empty columns
-	known   map[field]bool         // the fields that have had any column, with their names in lower case
-	names   map[string]bool        // in lower case, because engines ignore case
-	ranks   map[field]int          // the order in which the fields were met; see rank
-	learned map[learnedWriter]bool // the writers whose types the columns hold already
+	mu       sync.RWMutex
+	version  int
+	declared map[string]string // the topic's types by field; nil unless nested fields follow them
+	nextID   int
+	list     []Column               // by id
+	fields   map[field][]int        // positions in list, except those of Empty columns
+	known    map[field]bool         // the fields that have had any column, with their names in lower case
+	names    map[string]bool        // in lower case, because engines ignore case
+	ranks    map[field]int          // the order in which the fields were met; see rank
+	learned  map[learnedWriter]bool // the writers whose types the columns hold already
 }
 
 // NewSet reads the columns of a table's schema. lastID is the highest column id that the table has ever assigned.

@@ -28,6 +28,8 @@ const (
 	undecidedNote = ", type not yet known of "
 	// defaultsNote has the defaults of the column's parts, by the same paths.
 	defaultsNote = ", with the defaults "
+	// declaredNote has the declared types of its nested fields, likewise.
+	declaredNote = ", with the declared types "
 )
 
 var (
@@ -55,6 +57,9 @@ func (c Column) Comment() string {
 	}
 	if defaults := defaultsByPath(&c.Column); defaults != nil {
 		text += defaultsNote + encode(defaults)
+	}
+	if c.HasDeclaredType() {
+		text += declaredNote + encode(declaredByPath(&c.Column))
 	}
 	if c.Aliases != nil {
 		text += aliasesNote + encode(c.Aliases)
@@ -124,10 +129,11 @@ func (c *Column) parseSource(text string) bool {
 func (c *Column) parseFieldNotes(text string) (rest string, ok bool) {
 	var undecided []string
 	var defaults map[string][]datafile.Default
+	var types map[string]string
 	notes := []struct {
 		prefix string
 		value  any
-	}{{undecidedNote, &undecided}, {defaultsNote, &defaults}}
+	}{{undecidedNote, &undecided}, {defaultsNote, &defaults}, {declaredNote, &types}}
 
 	rest = text
 	for _, note := range notes {
@@ -144,6 +150,11 @@ func (c *Column) parseFieldNotes(text string) (rest string, ok bool) {
 	visitFields(&c.Column, "", func(f *datafile.Column, path string) {
 		f.Undecided = !f.Kind.Nested() && slices.Contains(undecided, path)
 		f.Defaults = defaults[path]
+
+		// An engine may have changed the field's type or the comment.
+		if stated, valid := declaredColumn(types[path]); valid && path != "" && stated.Type().Equals(icebergType(f)) {
+			f.DeclaredType = types[path]
+		}
 	})
 	return rest, true
 }
@@ -162,6 +173,16 @@ func undecidedPaths(c *datafile.Column) (paths []string) {
 		}
 	})
 	return paths
+}
+
+func declaredByPath(c *datafile.Column) map[string]string {
+	types := map[string]string{}
+	visitFields(c, "", func(f *datafile.Column, path string) {
+		if f.DeclaredType != "" {
+			types[path] = f.DeclaredType
+		}
+	})
+	return types
 }
 
 // cutAny removes one of the prefixes from text and returns its index, or 0.

@@ -17,7 +17,8 @@ type converter struct {
 	bytes int // the total length of the converted cells' Bytes
 	lost  int // how many values the converted cells lack
 
-	// unheldValues of those are in fields that their structs lack. unheld describes up to autotype.MaxRemarks of them.
+	// unheldValues of those are in fields that their structs lack, or that are declared. unheld describes up to
+	// autotype.MaxRemarks of them.
 	unheldValues int
 	unheld       []autotype.Remark
 
@@ -37,6 +38,9 @@ func (v *converter) exceeded() bool { return v.arena.Exceeded() || v.bytes > dec
 
 func (v *converter) convert(b *binding, from, to *datafile.Cell) {
 	switch {
+	case b.conversion == asDeclared:
+		v.convertDeclared(b, from, to)
+		return
 	case b.conversion == copied || !from.Valid:
 		*to = *from
 	case b.conversion == byFields:
@@ -80,6 +84,41 @@ func (v *converter) convertJSON(b *binding, from, to *datafile.Cell) {
 	}
 	if to.Lost && b.widestID != 0 {
 		v.overflowed = b.widestID
+	}
+}
+
+// jsonToCoerce returns the JSON from which a declared kind of column takes a value, or nil if it is too long.
+func (v *converter) jsonToCoerce(k kind, t *decode.Type, c *datafile.Cell) []byte {
+	if t.Numeric && k == kindDecimalBytes { // in quotes, it would be read as base64
+		return jsonscan.Value(c.Bytes)
+	}
+	return v.json(t, c)
+}
+
+func (v *converter) convertDeclared(b *binding, from, to *datafile.Cell) {
+	var raw []byte
+	switch lost := v.lost; {
+	case !from.Valid:
+		*to = *from
+	case b.parts != nil:
+		v.convert(&b.parts[0], from, to)
+		v.lost = lost
+	default:
+		raw = v.jsonToCoerce(b.declared.kind, b.from, from)
+		converted := raw != nil && b.coercion.read(&v.arena, raw, to)
+		if !converted {
+			*to = datafile.Cell{Lost: true}
+		}
+		v.bytes += len(to.Bytes)
+	}
+	if !to.Lost {
+		return
+	}
+
+	v.lost++
+	v.unheldValues++
+	if len(v.unheld) < autotype.MaxRemarks {
+		v.unheld = append(v.unheld, autotype.Remark{Problem: autotype.WhyUnconverted(b.declared.Kind, raw), Field: b.id, JSON: raw})
 	}
 }
 

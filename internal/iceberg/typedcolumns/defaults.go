@@ -37,6 +37,10 @@ func appendFallbacks(
 
 // readDefault returns the cell of a column for the JSON of its default.
 func readDefault(c *datafile.Column, raw []byte) (cell datafile.Cell) {
+	if c.DeclaredType != "" {
+		return declarationOf(c).readDefault(raw)
+	}
+
 	var arena decode.Arena
 	arena.Reset(datafile.MaxCells)
 	arena.ReadJSON(decode.ColumnType(c), raw, &cell)
@@ -44,12 +48,13 @@ func readDefault(c *datafile.Column, raw []byte) (cell datafile.Cell) {
 	return cell
 }
 
-// completeDefault gives their own defaults to the fields that a struct has gained since its default was stored.
+// completeDefault fills each field of a struct by its own rules. One that the struct has gained since its default was
+// stored gets its own default.
 func completeDefault(c *datafile.Column, raw []byte, cell *datafile.Cell) {
 	for i := 0; c.Kind == datafile.Struct && i < len(cell.Items); i++ {
 		f := &c.Fields[i]
 		if member := jsonscan.Find(raw, f.Name); member != nil {
-			completeDefault(f, member, &cell.Items[i])
+			cell.Items[i] = readDefault(f, member)
 		} else if len(f.Defaults) > 0 {
 			cell.Items[i] = readDefault(f, f.Defaults[0].Value)
 		}

@@ -18,19 +18,18 @@ func (s *Set) Declare(types map[string]string) {
 	if s.auto {
 		types = s.withFieldNames(types, source)
 	}
+	if s.format.NestedTypes && !s.format.RawValues {
+		s.declared = map[string]string{}
+		maps.Copy(s.declared, types)
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(types)) {
-		if c, ok := declaredColumn(types[name]); ok {
-			c.Field, c.Source = name, source
-			c.path = s.format.Paths && strings.Contains(name, ".")
-			if _, decoded := s.format.adds(source); decoded {
-				c.input = schemaOrJSON
-			}
-			s.declare(c)
-		}
+		s.declareField(field{source, name}, types[name])
 	}
 	if s.format.RawValues { // the columns that are left from another format keep their types
 		return
 	}
+	defer s.declareNested(s.nextID)
 
 	// What remains are the fields without a declaration, including those whose declaration was removed.
 	for _, c := range slices.Clone(s.list) {
@@ -52,6 +51,28 @@ func (s *Set) Declare(types map[string]string) {
 			}
 		}
 	}
+}
+
+// declareField gives a top-level field its declared type, or a path its column.
+func (s *Set) declareField(f field, typeName string) {
+	c, ok := declaredColumn(typeName)
+	if !ok {
+		return
+	}
+
+	c.Field, c.Source = f.name, f.source
+	c.path = s.format.Paths && strings.Contains(f.name, ".")
+	if _, decoded := s.format.adds(f.source); decoded {
+		c.input = schemaOrJSON
+	}
+
+	if c.path && s.leadsIntoEntries(f) {
+		if existing := s.target(f); existing == nil || existing.path {
+			return
+		}
+		c.path = false // Records also have a top-level field with this name.
+	}
+	s.declare(c)
 }
 
 // declare gives a field the declared column want. It adds that column, marks the existing one as declared if it has the
@@ -188,7 +209,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 	p := &Set{
 		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version, topic: s.topic,
 		fields: map[field][]int{}, names: maps.Clone(s.names), decoding: s.decoding, fixed: s.fixed,
-		ranks: maps.Clone(s.ranks), known: map[field]bool{}, auto: s.auto,
+		ranks: maps.Clone(s.ranks), known: map[field]bool{}, auto: s.auto, declared: s.declared,
 	}
 	for _, c := range s.list {
 		if keep(c) {

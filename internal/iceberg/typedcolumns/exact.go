@@ -78,12 +78,19 @@ func (s *Shredder) holdsJSON(position int, raw []byte) bool {
 	switch {
 	case c.path: // A nested field of the same name may have overwritten the cell.
 		return false
+	case cell.Valid && hasDeclaredJSON(&c.Column): // Its text could not be told from a string afterwards.
+		return false
 	case c.kind == kindJSON && cell.Valid:
 		return bytes.Equal(cell.Bytes, raw)
 	case s.types[position] != nil:
 		return decode.Value{Type: s.types[position], Cell: cell}.EqualsJSON(raw)
 	}
 	return decode.Value{Type: &typesOfKinds[c.kind], Cell: cell}.EqualsJSON(raw)
+}
+
+func hasDeclaredJSON(c *datafile.Column) (has bool) {
+	walkFields(c, func(f *datafile.Column) { has = has || f.DeclaredType == kindOf[kindJSON].name })
+	return has
 }
 
 var typesOfKinds = func() (types [kinds]decode.Type) {
@@ -128,6 +135,8 @@ func (b *binding) preserved(from, to *datafile.Cell) bool {
 	switch b.conversion {
 	case copied:
 		return true
+	case asDeclared:
+		return b.parts != nil && b.parts[0].preserved(from, to)
 	case viaJSON:
 		raw := decode.Value{Type: b.from, Cell: from}.AppendJSON(nil)
 		return b.from.Plain() && decode.Value{Type: b.json, Cell: to}.EqualsJSON(raw)

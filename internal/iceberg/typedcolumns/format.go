@@ -24,6 +24,7 @@ type Format struct {
 	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
 	Leftovers   bool // an auto table may get the column MisfitsColumn
 	Defaults    bool // columns learn the defaults that schemas state
+	NestedTypes bool // a declared path gives its type to the nested field itself
 }
 
 // Format returns the format that the set learns by.

@@ -172,7 +172,7 @@ func (j *joiner) restore(c datafile.Column, t *decode.Type, h history) (_ datafi
 // join returns a column that holds both the values of c and those of a type, and sets j.changed and j.replaced
 // accordingly. It does not modify c's fields.
 func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Column {
-	if t.Null {
+	if t.Null || c.DeclaredType != "" {
 		return c
 	}
 	if autotype.IsUndecided(&c) {

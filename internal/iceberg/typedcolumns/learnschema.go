@@ -87,6 +87,7 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 	j := joiner{nameBytes: s.limits.NameBytes, auto: s.auto, leaves: s.freeLeaves(), spare: s.maxLeaves()}
 	j.takesDefaults = s.format.Defaults && source != Key // A default would make different keys look alike.
 	before, firstNewID := slices.Clone(s.list), s.nextID
+	defer s.declareNested(firstNewID)
 	hasOlderRows := slices.ContainsFunc(s.list, func(c Column) bool { return c.Source == source && c.FromSchema() })
 
 	targets, names := targetsOf(s.list, source)

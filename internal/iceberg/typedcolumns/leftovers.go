@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
@@ -62,14 +61,6 @@ func (m *Misfits) leftoversBecomeText() (found bool) {
 		found = true
 	}
 	return found
-}
-
-// retireLeftoversColumn removes the map with the backfill that empties it. The caller holds s.mu.
-func (s *Set) retireLeftoversColumn() {
-	if c := s.find(field{source: Leftovers}, Primary); c != nil {
-		delete(s.names, strings.ToLower(c.Name))
-		c.Name, c.Role = s.freeName(c.Name+"_retired"), Retired
-	}
 }
 
 // noteLeftover notes a value whose path begins at a position of s.leftovers.paths. With NoColumn, the misfit's column is

@@ -177,7 +177,7 @@ func (s *Shredder) noteNull(c *Column, raw []byte) {
 // noteLost is noteNull for a value that has a schema. The converter has just lost some of the values in it.
 func (s *Shredder) noteLost(b *columnBinding, from *datafile.Cell, lost int) {
 	c, v := &s.columns[b.position], &s.converter
-	s.noteNested(c, v.unheld, func() []byte { return v.json(b.from, from) })
+	s.noteUnheld(c, v.unheld, func() []byte { return v.json(b.from, from) })
 
 	switch {
 	case lost == v.unheldValues:
@@ -188,6 +188,16 @@ func (s *Shredder) noteLost(b *columnBinding, from *datafile.Cell, lost int) {
 	default:
 		s.noteLostField(Unconverted, c, v.json(b.from, from))
 	}
+}
+
+// noteUnheld notes the nested values that a converter has described.
+func (s *Shredder) noteUnheld(c *Column, unheld []autotype.Remark, whole func() []byte) {
+	for _, r := range unheld {
+		if r.Problem == autotype.Blank {
+			s.note(Missing, r.Field, r.JSON)
+		}
+	}
+	s.noteNested(c, unheld, whole)
 }
 
 func isNumeric(k datafile.Kind) bool {

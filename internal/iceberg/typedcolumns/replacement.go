@@ -86,6 +86,8 @@ func isSpread(columns []Column, primary Column) bool {
 // cells. A field that was undecided has had no values.
 func converts(from, to *datafile.Column) bool {
 	switch {
+	case from.DeclaredType != to.DeclaredType:
+		return false
 	case autotype.IsUndecided(from):
 		return true
 	case autotype.IsUndecided(to):

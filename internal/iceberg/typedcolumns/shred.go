@@ -321,10 +321,7 @@ func lostCount(c *datafile.Cell) int {
 
 // coerce fills a declared column from the JSON text of a decoded field.
 func (s *Shredder) coerce(b *columnBinding, from *datafile.Cell) {
-	raw := s.converter.json(b.from, from)
-	if b.from.Numeric && s.columns[b.position].kind == kindDecimalBytes { // in quotes, it would be read as base64
-		raw = jsonscan.Value(from.Bytes)
-	}
+	raw := s.converter.jsonToCoerce(s.columns[b.position].kind, b.from, from)
 	if raw == nil {
 		s.converter.lost++
 		return

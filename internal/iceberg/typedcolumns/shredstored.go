@@ -191,14 +191,21 @@ func (c *carrier) convert(carried *carriedColumn, original int, from *datafile.C
 		c.bindings[pair] = new(bind(decode.ColumnType(&c.stored.columns[original].Column), &byName, ""))
 	}
 
-	c.converter.lost = 0
-	c.converter.overflowed = 0
-	c.converter.convert(c.bindings[pair], from, &s.cells[carried.position])
-	if c.converter.overflowed != 0 && s.set != nil {
-		s.set.overflow(column.key(), c.converter.overflowed, s.at)
+	v := &c.converter
+	v.lost, v.overflowed = 0, 0
+	v.unheld, v.unheldValues = v.unheld[:0], 0
+	v.convert(c.bindings[pair], from, &s.cells[carried.position])
+	if v.overflowed != 0 && s.set != nil {
+		s.set.overflow(column.key(), v.overflowed, s.at)
 	}
-	if c.converter.lost > 0 && carried.target {
-		s.noteLostField(Unconverted, column, c.stored.columns[original].jsonOf(from))
+	if !carried.target {
+		return
+	}
+
+	whole := func() []byte { return c.stored.columns[original].jsonOf(from) }
+	s.noteUnheld(column, v.unheld, whole)
+	if v.lost > v.unheldValues {
+		s.noteLostField(Unconverted, column, whole())
 	}
 }
 

@@ -59,11 +59,11 @@ func CommitColumns(
 func withoutNeedlessBackfill(
 	ctx context.Context, t *tables.Table, s *tables.State, set *typedcolumns.Set,
 ) (*typedcolumns.Set, error) {
-	if !slices.ContainsFunc(set.Columns(), typedcolumns.Column.IsPending) {
-		return set, nil
-	}
 	if s.Snapshot() == 0 {
 		return set.Promoted().Pruned(func(int) bool { return false }), nil
+	}
+	if !slices.ContainsFunc(set.Columns(), typedcolumns.Column.IsPending) {
+		return set, nil
 	}
 
 	files, err := t.Files(ctx, s)

@@ -50,8 +50,17 @@ func LacksValues(files *manifest.Files, s *State, format typedcolumns.Format) (l
 			}
 		}
 	}
-	lacks = lacks || len(incomplete) > 0 || len(WithUnlearnedDefaults(files, columns, format)) > 0
-	return lacks, incomplete
+
+	// Until those files are read, any null of their time may stand for a default.
+	hasUnread := len(WithUnlearnedDefaults(files, columns, format)) > 0
+	for i := 0; hasUnread && i < len(columns); i++ {
+		c := &columns[i]
+		mayLack := func(f *manifest.File) bool { return f.PredatesDefaults() && f.MayHaveNulls(c) }
+		if c.MayHaveDefaults() && files.Any(mayLack) {
+			incomplete[c.ID] = true
+		}
+	}
+	return lacks || len(incomplete) > 0, incomplete
 }
 
 // WithUnlearnedDefaults returns the locations of the files that must be read again, so that the columns learn the defaults

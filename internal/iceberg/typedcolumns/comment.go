@@ -138,7 +138,8 @@ func (c *Column) parseFieldNotes(text string) (rest string, ok bool) {
 	rest = text
 	for _, note := range notes {
 		if value, found := strings.CutPrefix(rest, note.prefix); found {
-			if rest, ok = cutJSON(value, note.value); !ok {
+			rest, ok = cutJSON(value, note.value)
+			if !ok {
 				return "", false
 			}
 		}

@@ -113,9 +113,12 @@ func (c Column) HasDefaults() (has bool) {
 	return has
 }
 
-// MayHaveDefaults reports whether the column takes the defaults that schemas state.
+// MayHaveDefaults reports whether the column is filled from schemas that can state defaults. Protobuf's cannot.
 func (c Column) MayHaveDefaults() bool {
-	return c.FromSchema() && (c.Source == Value || c.Source == Row)
+	uses := knownAs(c.Aliases).uses()
+	isAvro := func(u use) bool { return !strings.Contains(strings.TrimPrefix(u.writer, writerPrefix), " ") } // names no message
+	onlyProtobuf := uses != nil && !slices.ContainsFunc(uses, isAvro)
+	return c.FromSchema() && !onlyProtobuf && (c.Source == Value || c.Source == Row)
 }
 
 // gainsDefaults reports whether a pending column has a default that one of the earlier columns lacks.

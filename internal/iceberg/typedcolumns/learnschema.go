@@ -104,7 +104,8 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 		if place.field == none {
 			j.around[0] = nil
 		}
-		j.changed, j.replaced, j.gainedDefault = false, false, false
+		j.changed, j.replaced = false, false
+		j.gainedDefault = false
 
 		if column := a.matched[i]; column >= 0 {
 			s.extend(&j, s.target(keys[column]), f.Type, a.history(i), p.at)

@@ -204,8 +204,11 @@ func (j *job) replaceBase() {
 // awaitsBackfill reports whether a column lacks values that the storage worker may not know of. It does not read the
 // table of an idle topic at every tick.
 func (j *job) awaitsBackfill() bool {
-	return j.tail.awaitsBackfill && slices.ContainsFunc(j.tail.columns.Columns(), func(c typedcolumns.Column) bool {
+	columns := j.tail.columns.Columns()
+	hasPending := slices.ContainsFunc(columns, typedcolumns.Column.IsPending)
+	return j.tail.awaitsBackfill && slices.ContainsFunc(columns, func(c typedcolumns.Column) bool {
 		lacksValues := c.IsPending() || j.tail.unfilled[c.ID]
-		return lacksValues && j.base.AddedAfterSnapshot(c.ID)
+		seeksDefaults := c.MayHaveDefaults() && !hasPending // A raised storage format begins that, and changes no table.
+		return lacksValues && (j.base.AddedAfterSnapshot(c.ID) || seeksDefaults)
 	})
 }

@@ -15,12 +15,16 @@ func (f *File) MissedDefaults(replacements []typedcolumns.Replacement) (ids []in
 			continue
 		}
 
-		primary := r.Earlier[len(r.Earlier)-1]
-		if !f.Own() || primary.Kind.Nested() || f.Values(primary.ID) < f.Rows {
+		if primary := &r.Earlier[len(r.Earlier)-1]; f.MayHaveNulls(primary) {
 			ids = append(ids, primary.ID)
 		}
 	}
 	return ids
+}
+
+// MayHaveNulls reports whether one of the file's rows may have null in a column, or in a field nested in it.
+func (f *File) MayHaveNulls(c *typedcolumns.Column) bool {
+	return !f.Own() || c.Kind.Nested() || f.Values(c.ID) < f.Rows
 }
 
 // PredatesDefaults reports whether the file was written while columns did not learn the defaults of its records' schemas.

@@ -71,7 +71,7 @@ func TestAFieldInAListHasItsDeclaredType(t *testing.T) {
 		}
 	}
 
-	diagnosis := a.doctor(a.broker)
+	diagnosis := a.doctor(a.broker, a.store)
 	if !strings.Contains(diagnosis, "give no value their type: items.typo") {
 		t.Errorf("doctor printed: %s", diagnosis)
 	}

@@ -15,15 +15,17 @@ import (
 type asker struct {
 	*shell
 	broker *harness.Broker
+	store  string         // the flag with the broker's object store
 	topics map[string]int // with their numbers of records
 }
 
 func newAsker(t *testing.T) *asker {
+	store := "--korvet.storage.remote.path=file://" + t.TempDir()
 	b := harness.Start(t, harness.Options{Own: true, Args: []string{
-		"--korvet.storage.remote.path=file://" + t.TempDir(), "--korvet.storage.worker.tick-interval=200ms",
+		store, "--korvet.storage.worker.tick-interval=200ms",
 		"--korvet.sql.enabled=true", "--korvet.sql.duckdb-dir=" + harness.InstalledDuckDB(t),
 	}})
-	return &asker{shell: newShell(t, b).with("TZ=UTC"), broker: b, topics: map[string]int{}}
+	return &asker{shell: newShell(t, b).with("TZ=UTC"), broker: b, store: store, topics: map[string]int{}}
 }
 
 func (a *asker) create(topic, kind string, records ...string) {

@@ -1,11 +1,13 @@
 package typedcolumns
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 func newDeclaringTable(t *testing.T, entries ...string) *modelTable {
@@ -155,5 +157,32 @@ func TestDeclarationsThatReachNoFieldAreListed(t *testing.T) {
 	m.add(`{"a":[{"n":1}],"t":"text"}`)
 	if got := strings.Join(Unapplied(m.set().Columns(), m.declared), " "); got != "a.element.n a.element.typo t.element" {
 		t.Errorf("the list is %s", got)
+	}
+}
+
+func TestCellsFollowDeclarationsThatComeAndGo(t *testing.T) {
+	steps := []string{"a", "A", "b", "c.d", "7", "element", "element", "value"}
+	types := []string{"long", "string", "json", "decimal(10,2)", "timestamp", "timestamp_ntz_s"}
+	for seed := range testseed.Range(50) {
+		random := rand.New(rand.NewPCG(seed, 2))
+		pick := func(list []string) string { return list[random.IntN(len(list))] }
+		m := newDeclaringTable(t)
+
+		for range 6 {
+			var entries []string
+			for range random.IntN(8) {
+				path := pick(steps[:3]) + "." + pick(steps)
+				if random.IntN(3) == 0 {
+					path += "." + pick(steps)
+				}
+				entries = append(entries, path+":"+pick(types))
+			}
+			m.declare(entries...)
+
+			nested := anyJSON(random, 0)
+			record := `{"a":[` + nested + `,` + anyJSON(random, 0) + `],"b":` + nested + `}`
+			m.add(slices.Repeat([]string{pick([]string{record, record, nested})}, 1+11*random.IntN(2))...)
+			m.expectCurrentRows()
+		}
 	}
 }

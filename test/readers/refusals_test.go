@@ -200,3 +200,23 @@ func TestScriptsAndThePromptAreJudgedStatementByStatement(t *testing.T) {
 		t.Errorf("the prompt shows %s", out)
 	}
 }
+
+func TestNumbersThatASchemaHasMadeTextAreNeverOrdered(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	a.run("", "topics", "create", "carts", "--table", "auto")
+	a.run("", "schemas", "config", "carts-value", "--compatibility", "NONE")
+
+	const cart = `{"type":"record","name":"Cart","fields":[{"name":"items","type":{"type":"array","items":` +
+		`{"type":"record","name":"Item","fields":[{"name":"n","type":%q},{"name":"sku","type":"string"}]}}}]}`
+	a.sendWith("carts", "avro", fmt.Sprintf(cart, "long"), `{"items":[{"n":9,"sku":"a"}]}`, `{"items":[{"n":10,"sku":"b"}]}`)
+	a.post("FROM carts")
+	a.sendWith("carts", "avro", fmt.Sprintf(cart, "string"), `{"items":[{"n":"many","sku":"c"}]}`)
+
+	a.expectLiveAndCopied(
+		answer{"SELECT max(items[1].n) FROM @carts", "", "columns=items.element.n:long"},
+		answer{"SELECT max(items[1].sku) FROM @carts", "c", ""},
+	)
+	a.choose("SELECT max(items[1].n) FROM carts", "make it a long")
+	a.expect("", answer{"SELECT max(items[1].n) FROM carts", "10", ""})
+}

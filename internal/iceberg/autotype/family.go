@@ -164,6 +164,9 @@ func (v *scalar) parseNumber() {
 // blank reports whether the value is text that stands for a missing one, such as "" or "N/A".
 func (v *scalar) blank() bool { return v.family == Texts && isBlank(v.text) }
 
+// IsNaN reports whether a value is the bare NaN that Python writes for a missing number.
+func IsNaN(raw []byte) bool { return string(raw) == "NaN" }
+
 func isBlank(text []byte) bool {
 	const longest = 16
 	return len(text) <= longest && decode.MeansMissing(text)

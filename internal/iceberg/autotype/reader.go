@@ -278,6 +278,8 @@ func (r *Reader) putScalar(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) 
 	}
 
 	switch {
+	case IsNaN(raw):
+		r.lose(Blank, p, raw, cell)
 	case v.invalid:
 		r.lose(Invalid, p, raw, cell)
 	case c.Kind == datafile.String:

@@ -51,7 +51,7 @@ func (t *Table) isRead(c *typedcolumns.Column) bool {
 	return r.Converts && slices.ContainsFunc(r.Earlier, func(earlier typedcolumns.Column) bool { return earlier.ID == c.ID })
 }
 
-func (f field) isDeclared() bool { return f.column != nil && f.column.Declared() }
+func (f field) isDeclared() bool { return f.column != nil && f.column.Declares(f.part.ID) }
 
 // declarable returns the name under which a topic's settings can list the field, or "".
 func (f field) declarable() string {

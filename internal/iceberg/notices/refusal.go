@@ -1,12 +1,12 @@
 package notices
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/util/shellword"
 )
 
@@ -89,7 +89,7 @@ func (t *Table) lossChoices(f field, reason string) []Choice {
 	}
 
 	consent := t.acceptance(keepType, name, reason)
-	if typeName := declaredName(f.part); typeName != "" {
+	if typeName, exists := typedcolumns.DeclaredName(f.part); exists {
 		consent = t.declaration(keepType, name, typeName)
 	}
 	switch {
@@ -99,17 +99,6 @@ func (t *Table) lossChoices(f field, reason string) []Choice {
 		return []Choice{consent, t.declaration("keep every value, as JSON", name, "json")}
 	}
 	return []Choice{consent, t.declaration("keep every value, as text", name, "string")}
-}
-
-// declaredName returns the declared type that gives a column the type which it has, or "".
-func declaredName(c *datafile.Column) string {
-	if c.Kind == datafile.Decimal {
-		return fmt.Sprintf("decimal(%d,%d)", c.Precision, c.Scale)
-	}
-	return map[datafile.Kind]string{
-		datafile.Bool: "boolean", datafile.Long: "long", datafile.Double: "double", datafile.String: "string",
-		datafile.Date: "date", datafile.Timestamp: "timestamp", datafile.LocalTimestamp: "timestamp_ntz",
-	}[c.Kind]
 }
 
 // DeclareCommand returns the command that gives fields their types, from entries such as km:long.

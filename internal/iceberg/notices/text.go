@@ -24,7 +24,10 @@ func (t *Table) textNotices() (list []Notice) {
 			continue
 		}
 
-		if settled := t.target(c.Source, c.Field+former.Path); settled == nil || !settled.Declared() {
+		part, path := c.RetypedField()
+		former.Path = path
+		ofPath := t.target(c.Source, c.Field+path) // A declared path can have a column of its own.
+		if isDeclared := c.Declares(part.ID) || (ofPath != nil && ofPath.Declared()); !isDeclared {
 			list = append(list, t.textNotice(c, former))
 		}
 	}

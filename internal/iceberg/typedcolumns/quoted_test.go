@@ -85,3 +85,15 @@ func TestAnOddValueIsCountedAfterThousandsOfOthers(t *testing.T) {
 		t.Errorf("%d odd values are counted, want 1", n)
 	}
 }
+
+func TestNaNIsMissingButAnInfinityIsAMisfit(t *testing.T) {
+	m := newAutoTable(t)
+	m.format.Leftovers = true
+	m.add(`{"a":1.5}`, `{"a":NaN,"b":NaN}`)
+	if m.count(Missing) != 1 || strings.Contains(m.columns(), MisfitsColumn) {
+		t.Errorf("%d values are missing in %s", m.count(Missing), m.columns())
+	}
+
+	m.add(`{"a":Infinity,"c":Infinity}`)
+	m.expectLeftovers(2, `{"a":"Infinity","c":"Infinity"}`)
+}

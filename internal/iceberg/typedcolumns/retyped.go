@@ -62,7 +62,19 @@ func (c Column) BeganAsText() bool { return c.Retyped == nil && !c.BeganBlank &&
 // Declarable reports whether a declaration can restore the former type.
 func (r *Retyping) Declarable() bool {
 	_, ok := declaredColumn(r.From)
-	return ok && !strings.Contains(r.Path, entryStep)
+	return ok
+}
+
+// RetypedField returns the part of a column that has become text, and its path as a declaration spells it.
+func (c *Column) RetypedField() (part *datafile.Column, path string) {
+	part = &c.Column
+	asRetyping := strings.NewReplacer("."+elementStep, entryStep, "."+valueStep, entryStep)
+	c.Visit(func(f *datafile.Column, at string) {
+		if c.Retyped != nil && asRetyping.Replace(at) == asRetyping.Replace(c.Retyped.Path) {
+			part, path = f, at
+		}
+	})
+	return part, path
 }
 
 // widenFor replaces a field's column with a wider one that the record at a position needs.
@@ -101,6 +113,13 @@ func findRetyping(before, after *datafile.Column) *Retyping {
 		}
 	}
 	return nil
+}
+
+// DeclaredName returns the type to declare for a column's values, if there is one.
+func DeclaredName(c *datafile.Column) (name string, exists bool) {
+	name = declaredName(c)
+	_, exists = declaredColumn(name)
+	return name, exists
 }
 
 // declaredName returns the type to declare for a column's values, or else the name of its own.

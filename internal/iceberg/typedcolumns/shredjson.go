@@ -207,7 +207,9 @@ func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held
 	var m member
 	m.parse(raw)
 	if f == nil || len(f.all) == 0 {
-		if adds && m.holders != 0 {
+		// An auto table also notes a value that no column holds, such as Infinity, in case its field gets a column later.
+		isValue := m.holders != 0 || (s.auto.on && !m.null() && !autotype.IsNaN(raw))
+		if adds && isValue {
 			s.noteWholeField(Misfit{Cause: NoColumn}, name, raw)
 		}
 		return m.null(), m.holders == 0

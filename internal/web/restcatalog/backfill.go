@@ -22,7 +22,12 @@ func (c *Catalog) withBackfill(q *call, entry metadata.Table, s *tables.State) (
 		return nil, err
 	}
 
-	_, incomplete := tables.LacksValues(files, s, typedcolumns.Format{RawValues: true}) // whatever the topic's format
+	format := typedcolumns.Format{RawValues: true} // Fields that the topic's format will add have no column yet.
+	if topic := c.topicOf(q.r.Context(), entry); topic != nil {
+		format.Defaults = topic.Config.ColumnFormat().Defaults
+	}
+
+	_, incomplete := tables.LacksValues(files, s, format)
 	hasBegun := slices.ContainsFunc(s.Columns(typedcolumns.Limits{}).Replacements(), func(r typedcolumns.Replacement) bool {
 		return files.Any(func(f *manifest.File) bool { return f.HasNewerColumn(r) })
 	})

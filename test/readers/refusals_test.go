@@ -205,7 +205,7 @@ func TestNumbersThatASchemaHasMadeTextAreNeverOrdered(t *testing.T) {
 	t.Parallel()
 	a := newAsker(t)
 	a.run("", "topics", "create", "carts", "--table", "auto")
-	a.run("", "schemas", "config", "carts-value", "--compatibility", "NONE")
+	a.run("", "schemas", "compatibility", "--global", "--set", "NONE")
 
 	const cart = `{"type":"record","name":"Cart","fields":[{"name":"items","type":{"type":"array","items":` +
 		`{"type":"record","name":"Item","fields":[{"name":"n","type":%q},{"name":"sku","type":"string"}]}}}]}`

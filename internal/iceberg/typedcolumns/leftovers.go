@@ -140,12 +140,15 @@ func (s *Shredder) putLeftovers() (fits bool) {
 		return true
 	}
 
-	// A value is no leftover as long as the set can still learn a column for it.
 	mayAdd := s.set.Auto() && s.format.Leftovers
-	if !mayAdd || s.Stale() || s.MustLearn() {
+	if !mayAdd || s.Stale() {
 		return true
 	}
-	s.set.addLeftoversColumn()
+
+	// A value is no leftover as long as the set can still learn a column for it.
+	if !s.MustLearn() {
+		s.set.addLeftoversColumn()
+	}
 	return false
 }
 

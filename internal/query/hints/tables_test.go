@@ -112,8 +112,6 @@ func TestTwinsWarnUntilAllAreNamed(t *testing.T) {
 		[]string{"SELECT sum(coalesce(amount, amount_2)) FROM t", "FROM t", "SELECT sum(n) AS amount FROM t"})
 }
 
-}
-
 func TestTheZoneIsNamedIfTheResultDependsOnIt(t *testing.T) {
 	warned := append(where(
 		"timestamp >= '2026-03-01'", "timestamp BETWEEN '2026-03-01 00:00:00Z' AND '2026-03-01 18:00'",

@@ -25,6 +25,6 @@ func TestTheTablesPageOffersTheChoicesForAMisfitInChromium(t *testing.T) {
 	b.fitsAPhone("/topics/orders/table")
 	b.click(".choice button", "the type, with null")
 
-	a.await("GET /topics/orders", "id:long,price:long")
+	a.await("GET /topics/orders/settings", "id:long,price:long")
 	a.awaitNone("GET /tables/orders", `"choices"`)
 }

@@ -178,12 +178,14 @@ func TestOddValuesOfAnAutoTableAreReportedOrMakeText(t *testing.T) {
 			}
 		}
 		query := "SELECT typeof(max(trip.km)), count(trip.km), max(trip.km) FROM " + table
+		described := "SELECT column_type FROM (DESCRIBE SELECT trip.km FROM " + table + ")"
 
 		send(`{"n":0,"trip":{"km":"far"}}` + "\n")
 		s.expectAnswer(query, "VARCHAR,1,far")
 
 		send(linesOf(1000, `{"n":1,"trip":{"km":%d}}`))
-		if said := s.expectAnswer(query, "BIGINT,1000,1000"); !strings.Contains(said, "are null in the column trip.km") {
+		s.expectAnswer(described, "BIGINT")
+		if said := s.expectAnswer(query, ""); !strings.Contains(said, "are null in the column trip.km") {
 			t.Errorf("%s: the query on the odd value's column says %q", topic, said)
 		}
 		if said := s.expectAnswer("SELECT sum(n) FROM "+table, "1000"); said != "" {
@@ -194,7 +196,8 @@ func TestOddValuesOfAnAutoTableAreReportedOrMakeText(t *testing.T) {
 		}
 
 		send(linesOf(20, `{"trip":{"km":"about %d"}}`))
-		if said := s.expectAnswer(query, "VARCHAR,1021,far"); !strings.Contains(said, "its numbers compare as text") {
+		s.expectAnswer("SELECT typeof(any_value(trip.km)), count(trip.km) FROM "+table, "VARCHAR,1021")
+		if said := s.expectAnswer(query, ""); !strings.Contains(said, "its numbers compare as text") {
 			t.Errorf("%s: the query on the text says %q", topic, said)
 		}
 	}

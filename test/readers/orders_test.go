@@ -40,11 +40,11 @@ const (
 		{"name":"tags","type":{"type":"array","items":"string"}},
 		{"name":"attrs","type":{"type":"map","values":"INT"}},
 		{"name":"items","type":{"type":"array","items":{"type":"record","name":"Item","fields":[
-			{"name":"sku","type":"string"},{"name":"qty","type":"INT"}<,{"name":"color","type":"string","default":""}>]}}},
+			{"name":"sku","type":"string"},{"name":"qty","type":"INT"}<,{"name":"color","type":["null","string"],"default":null}>]}}},
 		{"name":"buyer","default":null,"type":["null",{"type":"record","name":"Buyer","fields":[
-			{"name":"name","type":"string"},<{"name":"city","type":"string","default":""},>{"name":"visits","type":"INT"},
+			{"name":"name","type":"string"},<{"name":"city","type":["null","string"],"default":null},>{"name":"visits","type":"INT"},
 			{"name":"ref","type":{"type":"string","logicalType":"uuid"}}]}]}
-		<,{"name":"note","type":"string","default":""}>]}`
+		<,{"name":"note","type":["null","string"],"default":null}>]}`
 	protobufOrders = `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/type/date.proto";
 		message Item { string sku = 1; INT qty = 2; <string color = 3;> }
 		message Order {

@@ -220,3 +220,13 @@ func TestNumbersThatASchemaHasMadeTextAreNeverOrdered(t *testing.T) {
 	a.choose("SELECT max(items[1].n) FROM carts", "make it a long")
 	a.expect("", answer{"SELECT max(items[1].n) FROM carts", "10", ""})
 }
+
+func TestEpochsAmongTimesGetAChoiceOfTheirUnit(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
+	a.create("pushes", "auto", append(slices.Repeat([]string{`{"sent":"2019-05-15T15:19:25Z"}`}, 10), usual(3, `{"sent":179000000%d}`)...)...)
+
+	a.expect("", answer{"SELECT max(sent) FROM pushes", "", "1790000001"})
+	a.choose("SELECT max(sent) FROM pushes", "make it a time, whose numbers are seconds")
+	a.expect("", answer{"SELECT epoch(max(sent))::BIGINT FROM pushes", "1790000003", ""})
+}

@@ -1,6 +1,7 @@
 package notices
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -15,25 +16,24 @@ type field struct {
 	path   string           // from there, as in .element.price
 }
 
-// fieldWithID returns false if the counts under an id no longer describe what queries read.
-func (t *Table) fieldWithID(id int) (f field, exists bool) {
+// fieldsByID returns the fields whose counts describe what queries read, and the zero field under the id 0.
+func (t *Table) fieldsByID() map[int]field {
+	fields := map[int]field{0: {}}
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		c.Visit(func(part *datafile.Column, path string) {
-			if part.ID == id && t.isRead(c) {
-				f = t.fieldAt(c, part, path)
-			}
-		})
+		if !t.isRead(c) {
+			continue
+		}
+
+		name := t.nameOf(c)
+		c.Visit(func(part *datafile.Column, path string) { fields[part.ID] = field{c, part, name, path} })
 	}
-	return f, f.column != nil || id == 0
+	return fields
 }
 
-func (t *Table) fieldAt(c *typedcolumns.Column, part *datafile.Column, path string) field {
-	f := field{column: c, part: part, name: c.Name, path: path}
-	if primary := find(t.Columns, c.Source, c.Field, typedcolumns.Primary); primary != nil {
-		f.name = primary.Name
-	}
-	return f
+// nameOf returns the name under which queries read a column. A pending one has that of the column which it replaces.
+func (t *Table) nameOf(c *typedcolumns.Column) string {
+	return cmp.Or(find(t.Columns, c.Source, c.Field, typedcolumns.Primary), c).Name
 }
 
 // isRead reports whether queries get a column's cells. While a backfill replaces a column, they read the earlier ones only
@@ -63,17 +63,10 @@ func (f field) declarable() string {
 
 // FieldIDs returns the ids under which files count the misfits of a notice.
 func (t *Table) FieldIDs(n Notice) (ids []int) {
-	if n.Column == "" {
-		return []int{0}
-	}
-
-	for i := range t.Columns {
-		c := &t.Columns[i]
-		c.Visit(func(part *datafile.Column, path string) {
-			if path == n.Path && t.isRead(c) && t.fieldAt(c, part, path).name == n.Column {
-				ids = append(ids, part.ID)
-			}
-		})
+	for id, f := range t.fieldsByID() {
+		if f.name == n.Column && f.path == n.Path {
+			ids = append(ids, id)
+		}
 	}
 	return ids
 }

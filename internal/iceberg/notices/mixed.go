@@ -2,6 +2,8 @@ package notices
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -18,20 +20,17 @@ var families = [autotype.Families]struct{ values, declared string }{
 }
 
 // mixedNotices reports the text fields of an auto table that have values of another kind.
-func (t *Table) mixedNotices() (list []Notice) {
-	for i := range t.Columns {
-		c := &t.Columns[i]
-		if !c.Auto() || !t.isRead(c) {
+func (t *Table) mixedNotices(fields map[int]field) (list []Notice) {
+	for _, id := range slices.Sorted(maps.Keys(fields)) {
+		f := fields[id]
+		if f.column == nil || f.part.Kind != datafile.String || !f.column.Auto() {
 			continue
 		}
 
-		c.Visit(func(part *datafile.Column, path string) {
-			counts := t.Misfits.CountsOf(part.ID)
-			f := t.fieldAt(c, part, path)
-			if counts.Main() != autotype.Texts && !f.isDeclared() {
-				list = append(list, t.mixedNotice(f, &counts))
-			}
-		})
+		counts := t.Misfits.CountsOf(id)
+		if counts.Main() != autotype.Texts && !f.isDeclared() {
+			list = append(list, t.mixedNotice(f, &counts))
+		}
 	}
 	return list
 }
@@ -61,5 +60,12 @@ func (t *Table) mixedNotice(f field, counts *autotype.Counts) Notice {
 	if f.declarable() == "" {
 		return t.refusing(RefusesOrdering, n, t.acceptance("order it as text", "", textReason))
 	}
-	return t.refusing(RefusesOrdering, n, t.textChoices(f.declarable(), family.declared)...)
+
+	choices := t.textChoices(f.declarable(), family.declared)
+	if main != autotype.Numbers && counts.AsText[autotype.Numbers] > 0 { // Only the user knows their unit.
+		choices = slices.Replace(choices, 0, 1,
+			t.declaration("make it a time, whose numbers are seconds", f.declarable(), family.declared+"_s"),
+			t.declaration("make it a time, whose numbers are milliseconds", f.declarable(), family.declared))
+	}
+	return t.refusing(RefusesOrdering, n, choices...)
 }

@@ -56,7 +56,12 @@ type Table struct {
 
 // Notices lists the notices about the table's values.
 func (t *Table) Notices() []Notice {
-	list := append(t.textNotices(), t.mixedNotices()...)
+	var fields map[int]field
+	if len(t.Misfits.Counts) > 0 { // Most tables have no misfits, and some have thousands of fields.
+		fields = t.fieldsByID()
+	}
+
+	list := append(t.textNotices(), t.mixedNotices(fields)...)
 	if t.Mirror && t.Misfits.KeyForms[1] != 0 {
 		list = append(list, t.refusing(RefusesAll, Notice{
 			Reason: "key_changed",
@@ -67,7 +72,7 @@ func (t *Table) Notices() []Notice {
 	}
 
 	for _, m := range t.Misfits.Kinds() {
-		if f, exists := t.fieldWithID(m.Column); exists && causes[m.Cause].message != "" {
+		if f, exists := fields[m.Column]; exists && causes[m.Cause].message != "" {
 			list = append(list, t.notice(m, f))
 		}
 	}

@@ -152,6 +152,10 @@ func (c *Column) parseFieldNotes(text string) (rest string, ok bool) {
 		f.Undecided = !f.Kind.Nested() && slices.Contains(undecided, path)
 		f.Defaults = defaults[path]
 
+		if types[path] == "" {
+			return
+		}
+
 		// An engine may have changed the field's type or the comment.
 		if stated, valid := declaredColumn(types[path]); valid && path != "" && stated.Type().Equals(icebergType(f)) {
 			f.DeclaredType = types[path]

@@ -25,8 +25,8 @@ type Table struct {
 func ParseTable(response []byte) (*Table, error) {
 	var loaded struct {
 		Metadata struct {
-			SchemaID   int `json:"current-schema-id"`
-			Schemas    []*iceberg.Schema
+			SchemaID   int               `json:"current-schema-id"`
+			Schemas    []json.RawMessage // Decoding the earlier ones would take long in a wide table.
 			Properties map[string]string
 		}
 	}
@@ -35,14 +35,17 @@ func ParseTable(response []byte) (*Table, error) {
 	}
 
 	m := &loaded.Metadata
-	current := slices.IndexFunc(m.Schemas, func(s *iceberg.Schema) bool { return s != nil && s.ID == m.SchemaID })
-	if current < 0 {
-		return nil, fmt.Errorf("decode table: it has no schema %d", m.SchemaID)
+	t := &Table{Response: response, Topic: m.Properties["korvet.topic"], Properties: m.Properties}
+	for position, schema := range slices.Backward(m.Schemas) {
+		t.Schema, t.position = new(iceberg.Schema), position
+		if err := json.Unmarshal(schema, t.Schema); err != nil {
+			return nil, fmt.Errorf("decode schema: %w", err)
+		}
+		if t.Schema.ID == m.SchemaID {
+			return t, nil
+		}
 	}
-	return &Table{
-		Response: response, Topic: m.Properties["korvet.topic"], Properties: m.Properties, Schema: m.Schemas[current],
-		position: current,
-	}, nil
+	return nil, fmt.Errorf("decode table: it has no schema %d", m.SchemaID)
 }
 
 // Guarded returns the response with other fields, such that every use of a guarded one fails. Such a column gets the id of

@@ -12,9 +12,8 @@ import (
 // conversionNotices reports the text columns of a table that has just become an auto table. Their values have not been
 // counted yet, so they may still get other types.
 func (t *table) conversionNotices(s *tables.State) (list []notices.Notice) {
-	settled := s.SettledColumns()
-	untyped := s.UntypedUntil()
-	awaitsRewrite := func(f file) bool { return f.runs == nil && f.NeedsBackfill(settled, untyped) }
+	convertedAt := s.UntypedUntil().All
+	awaitsRewrite := func(f file) bool { return f.runs == nil && f.Sequence <= convertedAt }
 	if !s.Auto() || !slices.ContainsFunc(t.files, awaitsRewrite) {
 		return nil
 	}

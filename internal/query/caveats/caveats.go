@@ -44,7 +44,7 @@ type findings struct {
 // basis describes a table at the time of a sample.
 type basis struct {
 	schema int
-	filled int // how many columns have values
+	filled int // how many of the columns that may hold times have values
 	rows   int64
 }
 
@@ -104,7 +104,7 @@ func (f *Finder) Warnings(ctx context.Context, r Request) ([]notices.Notice, err
 
 	sampling, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
-	found, err := f.findingsOf(sampling, tableKey{r.Table.Chain.Location, r.View != nil}, shown)
+	found, err := f.findingsOf(sampling, tableKey{r.Table.Chain.Location, r.View != nil}, shown, shown.basisAt(r.State.Schema().ID))
 	if err != nil {
 		r.Skipped(fmt.Errorf("sample rows: %w", err))
 		return list, nil
@@ -112,11 +112,11 @@ func (f *Finder) Warnings(ctx context.Context, r Request) ([]notices.Notice, err
 	return append(list, found.notices(shown)...), nil
 }
 
-func (f *Finder) findingsOf(ctx context.Context, key tableKey, t *table) (*findings, error) {
+func (f *Finder) findingsOf(ctx context.Context, key tableKey, t *table, now basis) (*findings, error) {
 	f.mu.Lock()
 	found, known := f.known.Get(key)
 	f.mu.Unlock()
-	if known && found.basis.holdsFor(t.basis) {
+	if known && found.basis.holdsFor(now) {
 		return found, nil
 	}
 
@@ -124,6 +124,7 @@ func (f *Finder) findingsOf(ctx context.Context, key tableKey, t *table) (*findi
 	if err != nil {
 		return nil, err
 	}
+	found.basis = now
 
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -32,7 +32,7 @@ func (t *table) examine(ctx context.Context) (*findings, error) {
 		}
 	}
 
-	return &findings{basis: t.basis, times: times.result()}, nil
+	return &findings{times: times.result()}, nil
 }
 
 // chooseFiles returns the files to read, oldest first. They include one for a column of times that the others lack.

@@ -20,7 +20,6 @@ type table struct {
 	listed  *manifest.Files
 	view    *overlay.Difference
 	facts   notices.Table
-	basis   basis
 }
 
 // file is a data file of the table, or of a live table's tail.
@@ -46,17 +45,21 @@ func newTable(stored *tables.Table, s *tables.State, files *manifest.Files, view
 	for _, added := range view.Added {
 		t.files = append(t.files, file{added.File, added.Runs})
 	}
+	return t
+}
 
-	t.basis.schema = s.Schema().ID
+// basisAt describes the table, whose schema has an id.
+func (t *table) basisAt(schema int) basis {
+	b := basis{schema: schema}
 	for _, f := range t.files {
-		t.basis.rows += f.Rows
+		b.rows += f.Rows
 	}
 	for _, c := range t.columns {
-		if t.newestWith(c) >= 0 {
-			t.basis.filled++
+		if mayHoldTimes(c) && t.newestWith(c) >= 0 {
+			b.filled++
 		}
 	}
-	return t
+	return b
 }
 
 // newestWith returns the index of the newest file that has a column, or -1.

@@ -62,8 +62,7 @@ func newTimeSurvey(t *table) *timeSurvey {
 
 	s := &timeSurvey{}
 	for _, c := range t.columns {
-		// An auto table counts the times in its text columns, and has a notice of its own for them.
-		if c.Kind != datafile.String || c.Declared() || c.Auto() {
+		if !mayHoldTimes(c) {
 			continue
 		}
 		if areTimes, withClock := timeBounds(bounds, c.ID); areTimes {
@@ -73,6 +72,11 @@ func newTimeSurvey(t *table) *timeSurvey {
 	}
 	s.seen = make([]bool, len(s.columns))
 	return s
+}
+
+// mayHoldTimes reports whether a column is text that nobody has looked into. An auto table counts the times in its text.
+func mayHoldTimes(c typedcolumns.Column) bool {
+	return c.Kind == datafile.String && !c.Declared() && !c.Auto()
 }
 
 // timeBounds reports whether a column has bounds that begin like times, and no others besides text such as "N/A".

@@ -3,7 +3,6 @@ package life
 import (
 	"errors"
 	"fmt"
-	"slices"
 )
 
 // row is a record as a consumer or a query gets it.
@@ -99,9 +98,48 @@ func (t *topic) expectRows(p *partition, end int64) []expected {
 	return want
 }
 
-// expectLive returns the rows of a live table, which never has a trimmed record.
+// expectLive returns the rows of a live table, which never has a trimmed record. A compacted one also hides the row of a
+// key that has moved to an added partition.
 func (t *topic) expectLive(p *partition) []expected {
-	return slices.DeleteFunc(t.expectRows(p, p.end()), func(e expected) bool { return e.offset < p.trimmed })
+	successors := t.successorsOf(p)
+
+	var want []expected
+	for _, e := range t.expectRows(p, p.end()) {
+		isCertain, hasMoved := successors[e.offset]
+		if e.offset < p.trimmed || isCertain {
+			continue
+		}
+		if hasMoved && e.presence == required {
+			e.presence = optional
+		}
+		want = append(want, e)
+	}
+	return want
+}
+
+// successorsOf has an entry for the offset of each record whose key has a later record in another partition. It is true if
+// that record certainly still exists. A key moves only between two steps, so the records' numbers give their order.
+func (t *topic) successorsOf(p *partition) map[int64]bool {
+	successors := map[int64]bool{}
+	for _, other := range t.partitions {
+		if other == p || !t.compacted() {
+			continue
+		}
+
+		latest := map[string]record{}
+		for _, r := range other.records {
+			latest[r.key()] = r
+		}
+		for _, r := range p.records {
+			later := latest[r.key()]
+			mayBeGone := later.doubtful || later.deleted || later.hidden || later.spare || later.tombstone
+			mayHaveExpired := later.offset < max(other.logStart, other.trimmed, other.expendable)
+			if later.n > r.n {
+				successors[r.offset] = successors[r.offset] || (!mayBeGone && !mayHaveExpired)
+			}
+		}
+	}
+	return successors
 }
 
 // compareRows compares two lists that are in the order of their offsets. It returns errPending if they differ only in

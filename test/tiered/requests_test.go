@@ -4,11 +4,14 @@ import (
 	"context"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 func ptr(s string) *string { return &s }
@@ -61,6 +64,23 @@ func (w *world) partitionLedBy(topic string, broker int32) int32 {
 		}
 	}
 	return -1
+}
+
+// idThatWouldLead returns an id with which a new broker takes a partition from its leader. Placement depends on the topic's
+// random id, so a fixed one would sometimes get no partition.
+func (w *world) idThatWouldLead(topic string, partition, leader int32) int32 {
+	w.Helper()
+	m, err := w.admin.Metadata(w.Context(), topic)
+	if err != nil {
+		w.Fatal(err)
+	}
+
+	for id := leader + 1; ; id++ {
+		nodes := []metadata.Node{{ID: leader}, {ID: id}}
+		if winner, _ := metadata.Leader(nodes, uuid.UUID(m.Topics[topic].ID), partition); winner == id {
+			return id
+		}
+	}
 }
 
 // fetchError fetches once and returns the error.

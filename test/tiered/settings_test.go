@@ -2,6 +2,7 @@ package tiered
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -202,9 +203,13 @@ func TestABrokerWithoutThePathServesNoWrongRecords(t *testing.T) {
 		w.awaitDropped("t", p, 500)
 		w.produce("t", p, 1500, 1501) // the dropped segment may have had all earlier records
 	}
-	other := harness.Start(t, harness.Options{Own: true, Redis: w.Redis, Args: []string{"--korvet.broker.id=2", "--korvet.storage.worker.enabled=false"}})
-	redistest.Eventually(t, "the other broker to lead a partition", func() bool { return w.partitionLedBy("t", 2) >= 0 })
-	p := w.partitionLedBy("t", 2)
+
+	const p = 0
+	id := w.idThatWouldLead("t", p, 1)
+	other := harness.Start(t, harness.Options{
+		Own: true, Redis: w.Redis, Args: []string{fmt.Sprint("--korvet.broker.id=", id), "--korvet.storage.worker.enabled=false"},
+	})
+	redistest.Eventually(t, "the other broker to lead the partition", func() bool { return w.partitionLedBy("t", id) == p })
 	if code := w.fetchErrorFrom(other.Addr, "t", p, 0); code != kerr.KafkaStorageError {
 		t.Errorf("a fetch of records only in the table: %v", code)
 	}

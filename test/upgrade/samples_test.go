@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -23,6 +24,8 @@ type sampleTable struct {
 	settings string
 	kinds    map[string]datafile.Kind // of the columns that are checked; the table may have others
 	rounds   [3][]sample
+	// isRefilled means that this version counts the release's files as awaiting a backfill, which the release never does.
+	isRefilled bool
 }
 
 // sampleTables use the column types that came with format 8.
@@ -81,7 +84,7 @@ func undecidedTable() sampleTable {
 func oddTable() sampleTable {
 	usual := slices.Repeat([]sample{{`{"level":1}`, `level=int(1)`}}, 20)
 	return sampleTable{
-		topic: "odd", settings: autoTable,
+		topic: "odd", settings: autoTable, isRefilled: true,
 		kinds: map[string]datafile.Kind{"level": datafile.Long},
 		rounds: [3][]sample{
 			append(usual, sample{`{"level":"high"}`, ``}),
@@ -127,7 +130,12 @@ func (tt *typedTables) requireRounds(last int, table sampleTable) {
 	for _, s := range samples {
 		rows = append(rows, s.row)
 	}
-	tt.awaitRows(table.topic, strings.Join(rows, "; "), slices.Collect(maps.Keys(table.kinds))...)
+	want, names := strings.Join(rows, "; "), slices.Collect(maps.Keys(table.kinds))
+	if table.isRefilled {
+		redistest.Eventually(tt, table.topic+" has the rows "+want, func() bool { return tt.rows(table.topic, names...) == want })
+	} else {
+		tt.awaitRows(table.topic, want, names...)
+	}
 
 	for _, c := range tt.columns(table.topic) {
 		if want, checked := table.kinds[c.Name]; checked && c.Kind != want {

@@ -29,7 +29,7 @@ type ProducerConfig struct {
 	Seed       uint64
 	Timeout    time.Duration // of a produce request
 	Interval   time.Duration // between bursts of records; 0 means 5 ms
-	Keys       int           // if not 0, every record has a value and one of this many keys
+	Keys       int           // if not 0, every record has a value and one of this many keys of its partition
 }
 
 // plainDeliveryTimeout is how long a non-idempotent record is retried before its outcome counts as unknown.
@@ -141,7 +141,7 @@ func (p *Producer) send(seq int64, rnd *rand.Rand) {
 		if r.Value == nil {
 			r.Value = r.Key
 		}
-		key = fmt.Sprint("key-", rnd.IntN(p.cfg.Keys))
+		key = fmt.Sprint("key-", r.Partition, "-", rnd.IntN(p.cfg.Keys))
 		r.Key = []byte(key)
 	}
 	p.mu.Lock()

@@ -21,9 +21,9 @@ func TestTheTablesPageOffersTheChoicesForAMisfitInChromium(t *testing.T) {
 
 	b := openBrowser(t, p.Brokers[0])
 	b.visit("/topics/orders/table")
-	b.see(".choice code", "columns=price:string")
+	b.see(".offer code", "columns=price:string")
 	b.fitsAPhone("/topics/orders/table")
-	b.click(".choice button", "the type, with null")
+	b.click(".offer button", "the type, with null")
 
 	a.await("GET /topics/orders/settings", "id:long,price:long")
 	a.awaitNone("GET /tables/orders", `"choices"`)

@@ -124,11 +124,15 @@ func (w *world) killWorker() {
 	w.dead.Store(w.worker.owner, true)
 }
 
+// notJSONWarning is expected in every program, because a topic with the format json also gets random bytes.
+const notJSONWarning = "because the value is not a JSON object"
+
 // unexpectedWarnings returns the storage worker's log without the lines that the program expects.
 func (w *world) unexpectedWarnings() string {
 	lines := slices.DeleteFunc(slices.Collect(strings.Lines(w.worker.log.String())), isHelperWarning)
+	expected := append([]string{notJSONWarning}, w.expectedWarnings...)
 	return strings.Join(slices.DeleteFunc(lines, func(line string) bool {
-		return slices.ContainsFunc(w.expectedWarnings, func(text string) bool { return strings.Contains(line, text) })
+		return slices.ContainsFunc(expected, func(text string) bool { return strings.Contains(line, text) })
 	}), "")
 }
 

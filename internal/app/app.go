@@ -235,9 +235,6 @@ func (b *Broker) serve(ctx context.Context) error {
 	if b.child != nil && b.member == nil {
 		datadir.RecordStore(b.child.Dir(), &b.cfg)
 	}
-	if err := datadir.RecordChoice(&b.cfg); err != nil {
-		b.log.Warn("cannot note which Redis has the data: set korvet.redis.uri or korvet.redis.child", "error", err)
-	}
 
 	b.auth.users.Store(p.users)
 	b.parts.Store(p)
@@ -247,8 +244,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	}
 	b.http.runCatalog(ctx, p.redis)
 	if p.rewind != nil {
-		b.running.Go(func() { p.rewind.Run(ctx) })
-		if err := p.rewind.Await(ctx); err != nil {
+		if err := b.awaitComparison(ctx, p); err != nil {
 			return err
 		}
 	}

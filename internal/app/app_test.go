@@ -12,11 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/rueidis"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/health/durability"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -29,7 +32,7 @@ func load(t *testing.T, flags ...string) *config.Config {
 	t.Setenv("XDG_DATA_HOME", t.TempDir()) // Without Redis settings, a broker would open the user's own data.
 	c, _, err := config.Load(config.Sources{NoFile: true, Flags: append([]string{
 		"--korvet.broker.host=127.0.0.1", "--korvet.broker.port=0", "--korvet.http.host=127.0.0.1",
-		"--korvet.http.port=0",
+		"--korvet.http.port=0", "--korvet.redis.allow-volatile=true",
 	}, flags...)})
 	if err != nil {
 		t.Fatal(err)
@@ -132,21 +135,51 @@ func TestBrokerStartsAChildRedisAndKeepsItsDataAcrossRestarts(t *testing.T) {
 			t.Errorf("run %d: %d connections use the socket: %v\n%s", run, n, err, clients)
 		}
 		b.Stop()
-		if backend.RedisResponds(t.Context(), b.child.Addr()) {
+		if _, running := redisproc.RunningAddr(b.child.Dir()); running {
 			t.Error("the child still runs after Stop")
 		}
 	}
 }
 
-func TestRedisAtTheDefaultAddressIsUsedWhenNoneIsConfigured(t *testing.T) {
-	redis := redistest.Start(t)
-	c := load(t)
-	noRedis(t, c)
-	c.Redis.Port, c.Messages.Host, c.Messages.Port = redis.Port, "127.0.0.1", redis.Port
-	b := start(t, c)
-	if b.child != nil || b.RedisAddr() != redis.Addr() {
-		t.Errorf("it uses %s, child %v", b.RedisAddr(), b.child != nil)
+func TestARedisThatKeepsWritesOnlyInMemoryIsRefused(t *testing.T) {
+	strict := func(flags ...string) *config.Config {
+		return load(t, append(flags, "--korvet.redis.allow-volatile=false")...)
 	}
+	volatile, persistent := redistest.Start(t), redistest.Start(t, "--appendonly", "yes")
+	for _, c := range []*config.Config{
+		strict("--korvet.redis.uri=" + volatile.URI()),
+		strict("--korvet.redis.uri="+persistent.URI(), "--korvet.storage.local.redis.uri="+volatile.URI()),
+	} {
+		b, err := Start(t.Context(), Options{Config: c, Log: slog.New(slog.DiscardHandler), Out: io.Discard})
+		if err == nil {
+			err = <-b.Failed()
+			b.Stop()
+		}
+		if !strings.Contains(err.Error(), volatile.Addr()) || !strings.Contains(err.Error(), "korvet.redis.allow-volatile=true") {
+			t.Errorf("got %v", err)
+		}
+	}
+	size := volatile.Do("DBSIZE")
+	if keys, err := size.AsInt64(); err != nil || keys != 0 {
+		t.Errorf("the refused Redis has %d keys: %v", keys, err)
+	}
+
+	// A replica counts, also while it is down.
+	replica := volatile.Replica()
+	start(t, strict("--korvet.redis.uri="+volatile.URI())).Stop()
+	replica.Kill()
+	if found := durability.Volatile(t.Context(), clientOf(t, strict("--korvet.redis.uri="+volatile.URI()))); found != nil {
+		t.Errorf("%v counts as volatile", found)
+	}
+}
+
+func clientOf(t *testing.T, c *config.Config) rueidis.Client {
+	client, err := backend.Client(c.Redis)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client
 }
 
 func TestMessagesAndMetadataMayLiveInTwoRedisServers(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -16,7 +15,6 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/operations/recovery/crash"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
-	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
 const (
@@ -62,17 +60,13 @@ func (p *parts) startJournal() crash.Journal {
 }
 
 func crashRedis(settings config.Redis, client rueidis.Client) crash.Redis {
-	switch managed := settings.Managed.(type) {
-	case nil:
+	if settings.Managed == nil {
 		return crash.External{Client: client, WaitAOF: settings.WaitAOF}
-	case *redisproc.Files:
-		return crash.Managed(sync.OnceValue(managed.Mount))
-	default:
-		return crash.Managed(func() string {
-			timeline, _ := managed.Timeline(context.Background()) // A member answers from its memory.
-			return timeline
-		})
 	}
+	return crash.Managed(func() string {
+		timeline, _ := settings.Managed.Timeline(context.Background()) // A child or member answers without a request.
+		return timeline
+	})
 }
 
 // checkPredecessor runs before this broker's registration replaces that of its previous process.
@@ -134,12 +128,4 @@ func (p *parts) leave(ctx context.Context, stopBegan time.Time) {
 	if stoppedTogether && !redisconn.AnySilent(p.redis) {
 		p.owner.noteStopWithRedis(heartbeat)
 	}
-}
-
-// syncRecords implements api.Deps.SyncRecords. It is nil unless one machine holds the only copy of the records.
-func (p *parts) syncRecords() func(context.Context) error {
-	if _, isChild := p.cfg.Redis.Managed.(*redisproc.Files); !isChild || p.messages != nil {
-		return nil
-	}
-	return func(ctx context.Context) error { return redisconn.Sync(ctx, p.redis) }
 }

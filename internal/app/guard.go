@@ -245,6 +245,9 @@ func (g *guards) checkMessages(ctx context.Context, cluster string) error {
 		g.log.With(componentKey, "metadata")); err != nil {
 		return err
 	}
+	if err := g.refuseVolatile(ctx, g.cfg.Messages, client); err != nil {
+		return err
+	}
 	if err := g.lossCheck.checkAtStart(ctx, client, "messages"); err != nil {
 		return err
 	}

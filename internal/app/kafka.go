@@ -52,7 +52,7 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 		Users: p.users, Now: time.Now, Random: rand.Reader, Log: p.log.With(componentKey, "api"),
 		Metrics: p.metrics.API, Validator: validation.New(p.schemas, p.metrics.Validation), Replicas: p.knownReplicas,
 		History: tables.History, Reports: reports, Members: p.members.inSync, Primaries: p.localStore,
-		SyncRecords: p.syncRecords(), Commands: newCommands(reports), Audit: p.audit,
+		Commands: newCommands(reports), Audit: p.audit,
 	}, apiSettings(&p.cfg, p.opt.Kafka))
 	k.server = server.New(server.Options{
 		Handler: k.handler, Responses: k.handler.FetchMemory(), Settings: server.NewSettings(&p.cfg),

@@ -116,6 +116,9 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 		return err
 	}
 	check.warnOfSnapshot(ctx, p.log)
+	if err := p.refuseVolatile(ctx, p.cfg.Redis, p.redis); err != nil {
+		return err
+	}
 	if err := p.openFollower(ctx); err != nil {
 		return err
 	}
@@ -217,6 +220,7 @@ func (p *parts) openLogs(options redisio.Options) {
 	if p.tier != nil {
 		p.shared = p.openShared()
 		d.Remote, d.L0 = p.reader, p.shared
+		d.NotRewound = func(stream string) bool { return p.redisIsProven(context.Background(), stream) }
 	}
 	p.logs = partition.NewManager(partitionSettings(&p.cfg, owner), d)
 	p.activity = activity.NewReporter(activity.RedisStream{Client: p.localStore.Client}, p.cfg.Namespace, owner)
@@ -286,8 +290,8 @@ func (p *parts) join(ctx context.Context) error {
 	if p.kafka != nil {
 		// The registration is the trace of a power failure, even of one in the first second. After an error, Redis still
 		// syncs it by itself.
-		if sync := p.syncRecords(); sync != nil {
-			_ = sync(ctx)
+		if p.cfg.Redis.ChildServer != nil {
+			_ = redisconn.Sync(ctx, p.redis)
 		}
 		p.crashes.NoteStart()
 		p.running.Go(func() { p.crashes.Run(ctx) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/redis/rueidis"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/operations/recovery"
 	"github.com/korvet-io/korvet/internal/operations/recovery/rewind"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // catchUpKeys follow the namespace in the keys that are restored from the store. Each may be on its own shard.
@@ -36,6 +38,7 @@ func (p *parts) newRewindWatcher() *rewind.Watcher {
 			defer cancel()
 			return ping(ctx, p.redis, keys)
 		},
+		Proven: func(ctx context.Context) bool { return p.redisIsProven(ctx) },
 		CatchUp: func(ctx context.Context, answered func()) (recovery.Outcome, error) {
 			// A rewound Redis may have forgotten that the remote tier was moved. That is repaired first, or the
 			// comparison would meet tables that are registered at their former location.
@@ -59,6 +62,57 @@ func (p *parts) newRewindWatcher() *rewind.Watcher {
 		Tables:            func() []metadata.Table { return p.store.Tables.Tables() },
 		Wait:              p.cfg.Storage.Remote.EndWait, Log: p.log.With(componentKey, "metadata"),
 	})
+}
+
+func (p *parts) proof() *rewind.Proof {
+	return &rewind.Proof{
+		Redis: p.redis, Namespace: p.cfg.Namespace, Timeline: transactionStorage{p}.Timeline,
+		LogsReachTables: p.logsReachTables, Log: p.log.With(componentKey, "metadata"),
+	}
+}
+
+// redisIsProven reports whether Redis is known not to have gone back in time. It first reaches the servers of the given
+// streams, because the timeline describes only what the process has seen.
+func (p *parts) redisIsProven(ctx context.Context, streams ...string) bool {
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.Redis.Timeout)
+	defer cancel()
+	return redisconn.Reach(ctx, p.recordsClient(), streams) == nil && p.proof().Holds(ctx)
+}
+
+// logsReachTables implements rewind.Proof.LogsReachTables.
+func (p *parts) logsReachTables(ctx context.Context) (bool, error) {
+	if err := p.store.Topics.RefreshTopics(ctx); err != nil {
+		return false, err
+	}
+
+	for _, topic := range p.store.Topics.All() {
+		ends, err := p.reader.Ends(ctx, topic.ID)
+		if err != nil {
+			return false, err
+		}
+		for index, tableEnd := range ends {
+			log, err := p.localStore.ReadStatus(ctx, redisstream.NewKeys(p.cfg.Namespace, topic.Name, index))
+			if err != nil || redisstream.EndOffset(log.LastSeq) < tableEnd {
+				return false, err
+			}
+		}
+	}
+	return true, nil
+}
+
+// awaitComparison runs the comparison with the store until ctx ends, and returns once the process may use Redis.
+func (b *Broker) awaitComparison(ctx context.Context, p *parts) error {
+	b.running.Go(func() { p.rewind.Run(ctx) })
+	b.running.Go(func() { p.proof().Run(ctx, p.rewind) })
+
+	usual, cancel := context.WithTimeout(ctx, max(p.cfg.Storage.Remote.EndWait, time.Second))
+	defer cancel()
+	if p.rewind.Await(usual) != nil && !p.rewind.Trusted() && ctx.Err() == nil {
+		const reason = "waiting for the object store: Redis may have gone back in time since it was last compared with it"
+		b.log.Warn(reason + "; see 'korvet docs reference/recovery'")
+		b.state.set(reasonStarting, reason)
+	}
+	return p.rewind.Await(ctx)
 }
 
 // restoreSettings has Redis compared with every table once, even if it knows the newest backup.

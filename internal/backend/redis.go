@@ -14,11 +14,11 @@ import (
 
 // ErrChildStopped means that the settings lead to a child Redis whose address is not known.
 var ErrChildStopped = errors.New("the child Redis is not running, or its data directory belongs to another user: " +
-	"start the broker and run this as its user, or name another Redis in korvet.redis.uri")
+	"start the broker and run this as its user, or name your own Redis in korvet.redis.uri")
 
-// AwaitsChild reports whether the settings ask for a child Redis, and lack its address.
+// AwaitsChild reports whether the settings name no Redis, and lack the address of the child Redis.
 func AwaitsChild(r config.Redis) bool {
-	return r.Child && r.URI == "" && r.ChildPort == 0 && !r.Peers.Enabled()
+	return !r.Configured && r.URI == "" && !r.Peers.Enabled()
 }
 
 // RedisAddress names a Redis in logs and errors, without credentials.

@@ -34,9 +34,11 @@ func ConnOptions(r config.Redis) (o redisconn.Options, err error) {
 	o.Cluster = r.Cluster
 	o.Sentinel = redisconn.Sentinel{Master: s.Master, Nodes: s.Addresses(), Username: s.Username, Password: s.Password}
 	followCredentialFiles(&o, r)
-	o.Socket = r.ChildSocket
 	o.DialTimeout = min(r.Timeout, 5*time.Second)
 	o.WaitAOF = r.WaitAOF
+	if r.ChildServer != nil {
+		childOptions(&o, r)
+	}
 	o.Managed = r.Managed
 	o.Durability = redisconn.Durability{Namespace: r.Namespace, Replicas: r.Replicas, MinReplicas: r.MinReplicas}
 	if r.Peers.Enabled() {
@@ -46,6 +48,15 @@ func ConnOptions(r config.Redis) (o redisconn.Options, err error) {
 		o.TLS, err = redisTLS(r.TLS)
 	}
 	return o, err
+}
+
+// childOptions uses the data directory to log in, and to wait for the disk on every version of Redis.
+func childOptions(o *redisconn.Options, r config.Redis) {
+	o.DialChild = r.ChildServer.Dial
+	o.WaitAOF = false
+	if r.ChildSyncs {
+		o.Disk = r.ChildServer
+	}
 }
 
 func redisTLS(t config.RedisTLS) (*tls.Config, error) {

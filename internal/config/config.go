@@ -138,14 +138,22 @@ type Redis struct {
 	CircuitBreaker      bool
 	CircuitOpenDuration time.Duration
 
-	// Configured is true if the user gave an address, and false if the default applies.
+	// AllowVolatile accepts servers with neither an append-only file nor a replica, also for messages.
+	AllowVolatile bool
+
+	// Configured is true if the user gave an address or a login, and false if korvet runs Redis.
 	Configured bool
 	// DataDir is the data directory of a child Redis, if one is started.
 	DataDir string
 	// ChildMaxMemory is the maxmemory of a child Redis; 0: a share of the available memory.
 	ChildMaxMemory Bytes
-	// ChildSocket is the Unix socket of the child Redis that this process has started. It is not a setting.
-	ChildSocket string
+	// ChildServer is the redisproc.Files of the child Redis that URI leads to. It is not a setting.
+	ChildServer interface {
+		Dial(context.Context) (net.Conn, error)
+		SyncRun(ctx context.Context, runID string) error
+	}
+	// ChildSyncs is WaitAOF for a child Redis, where the default is true.
+	ChildSyncs bool
 	// DialPrimary connects through the member of a replicated cluster that this process runs. It is not a setting.
 	DialPrimary func(context.Context) (net.Conn, error)
 	// Managed is the redisconn.Managed of a Redis that korvet runs on this machine. It is not a setting.

@@ -52,6 +52,7 @@ func (s Sources) ephemeralDefaults(given []entry) []entry {
 	}
 	set("korvet.redis.child", "true")
 	set("korvet.redis.data-dir", s.Ephemeral)
+	set("korvet.redis.wait-aof", "false")       // its data does not outlast it
 	set("korvet.redis.child-disk-reserve", "0") // a reserve would write a ballast file at each start
 	set("korvet.storage.remote.recovery-file.enabled", "false")
 	set("korvet.backup.max-age", "0")

@@ -189,7 +189,7 @@ func (c *Config) derive(chosen map[string]entry, values *Values) {
 	_, c.Broker.Explicit.BatchRecords = chosen["korvet.broker.max-batch-records"]
 	_, c.Broker.Explicit.RequestBytes = chosen["korvet.broker.max-request-bytes"]
 	c.Redis.Namespace, c.Messages.Namespace = c.Namespace, c.Namespace
-	c.Redis.Configured = c.Redis.Cluster || c.Redis.Sentinel.Master != ""
+	c.Redis.Configured = c.Redis.Cluster || c.Redis.Sentinel.Master != "" || c.Redis.hasLogin()
 	c.Messages.Configured = c.Messages.Cluster != c.Redis.Cluster || c.Messages.Sentinel != c.Redis.Sentinel
 	for _, field := range []string{"uri", "host", "port"} {
 		_, named := chosen["korvet.redis."+field]
@@ -200,6 +200,7 @@ func (c *Config) derive(chosen map[string]entry, values *Values) {
 		_, named = chosen["korvet.storage.local.redis."+field]
 		c.Messages.Configured = c.Messages.Configured || named
 	}
+	c.deriveChildSyncs(chosen, values)
 }
 
 func (e entry) problem(message string) Problem {

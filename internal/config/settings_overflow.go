@@ -20,12 +20,16 @@ func overflowSettings() []setting {
 	}
 }
 
-// childSettings returns the rows of the child Redis that the Redis for messages does not inherit.
+// childSettings returns the rows that the Redis for messages has no copy of.
 func childSettings() []setting {
 	return []setting{
 		{name: "korvet.redis.child", def: "false", field: func(c *Config) any { return &c.Redis.Child },
-			doc: "Starts the child Redis even if a Redis runs on localhost:6379. It listens on `korvet.redis.port` " +
-				"if that is set, and otherwise on a free port. A variable or flag that names a Redis overrides it in a file."},
+			doc: "Starts the child Redis even if the Redis on localhost:6379 holds an installation. It listens on " +
+				"`korvet.redis.port` if that is set, and otherwise on a free port. " +
+				"A variable or flag that names a Redis overrides it in a file."},
+		{name: "korvet.redis.allow-volatile", def: "false", field: func(c *Config) any { return &c.Redis.AllowVolatile },
+			doc: "Lets a broker start on a Redis with [neither an append-only file nor a " +
+				"replica](redis-servers.md#persistence), whose crash loses acknowledged records."},
 		{name: "korvet.redis.child-disk-reserve", def: "256MB",
 			field: func(c *Config) any { return &c.Redis.ChildDiskReserve }, check: atLeast(0),
 			doc: "Free space on the disk of `korvet.redis.data-dir` below which " +

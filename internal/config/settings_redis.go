@@ -53,8 +53,9 @@ func redisTopologySettings(of func(*Config) *Redis) []setting {
 			doc: "Fewest [replicas](redis-servers.md#replicas) that must have any acknowledged write. " +
 				"-1 means those that make a majority with the primary."},
 		{name: "wait-aof", def: "false", field: func(c *Config) any { return &of(c).WaitAOF },
-			doc: "Acknowledges `acks=all` and metadata changes only when they are [synced to the " +
-				"AOF](redis-servers.md#waiting-for-the-disk). It requires Redis 7.2."},
+			doc: "Acknowledges `acks=all`, commits and other changes only when they are [on " +
+				"disk](redis-servers.md#waiting-for-the-disk). It is on by default for a single broker's child Redis. " +
+				"Any other Redis needs version 7.2."},
 		{name: "tls", def: "false", field: func(c *Config) any { return &of(c).TLS.Enabled },
 			doc: "Connects to Redis and its Sentinels with TLS, as a `rediss://` URI does."},
 		{name: "trust-cert-file", field: func(c *Config) any { return &of(c).TLS.TrustCertFile },
@@ -68,6 +69,20 @@ func redisTopologySettings(of func(*Config) *Redis) []setting {
 		{name: "tls-server-name", field: func(c *Config) any { return &of(c).TLS.ServerName },
 			check: serverName, canonical: location.Host,
 			doc: "Name that every server's certificate must have. The default is the host that is dialed."},
+	}
+}
+
+// hasLogin reports whether settings are given that only the user's own Redis can need.
+func (r Redis) hasLogin() bool { return r.Username != "" || r.Password != "" || r.TLS.Enabled }
+
+// deriveChildSyncs turns the wait for the disk on for a single broker's child Redis, unless the user has turned it off.
+func (c *Config) deriveChildSyncs(chosen map[string]entry, values *Values) {
+	const name = MetadataRedisGroup + "wait-aof"
+	_, given := chosen[name]
+	c.Redis.ChildSyncs = c.Redis.WaitAOF || !given
+
+	if !given && !c.Redis.Configured && !c.Redis.Peers.Enabled() {
+		values.put(Value{Name: name, Text: "true", Origin: "from the child Redis"})
 	}
 }
 

@@ -1,75 +1,43 @@
 package datadir
 
 import (
-	"context"
-
-	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
-// Locate points a command's settings that name no Redis at the one that a broker would choose, and at the tier in its
-// data directory. A member's data directory leads to its cluster. For a child Redis that is not running, the result has
-// Redis.Child and no URI. The warning is "" unless the choice may surprise.
-func Locate(c config.Config) (_ *config.Config, warning string) {
+// Locate points a command's settings that name no Redis at the child Redis and the tier in their data directory. A
+// member's data directory leads to its cluster. For a child Redis that is not running, the result has no URI.
+func Locate(c config.Config) *config.Config {
 	if p, isMember := findPeers(&c); isMember && !c.Redis.Configured {
 		c.AdoptPeers(p)
 	}
 	if c.Redis.Peers.Enabled() {
-		return &c, ""
+		return &c
 	}
 
 	uri, running := RunningChild(c)
 	usesChild := running && c.Redis.URI == uri
 	if !c.Redis.Configured {
-		usesChild, warning = prefersDataDir(&c, running)
+		usesChild = c.Redis.Child || childHasData(&c)
 	}
 	if !usesChild {
-		return &c, warning
+		return &c
 	}
 
 	withLocalTier(&c)
 	c.Redis.Child = true
 	if running {
 		dir, _ := Dir(&c) // RunningChild has found it.
-		c.Redis.Managed = redisproc.RunningFiles(dir)
-		c.Redis.URI = uri
-		if !c.Messages.Configured {
-			c.Messages.URI = uri
-		}
+		UseChild(&c, uri, redisproc.RunningFiles(dir))
 	}
-	return &c, ""
+	return &c
 }
 
-// prefersDataDir reports whether a broker has used the data directory, and would use it again with these settings. A
-// command that names the directory means its child, unless the directory's last broker used the default address.
-func prefersDataDir(c *config.Config, childRuns bool) (prefers bool, warning string) {
-	if c.Redis.Child {
-		return true, ""
-	}
-	if !usedDefault(c) && !childHasData(c) {
-		return false, ""
-	}
-	if c.Redis.DataDir != "" && (childRuns || !usedDefault(c)) {
-		return true, ""
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), commandProbeTimeout)
-	defer cancel()
-	found := findCandidates(ctx, c)
-	return found.prefersChild(), found.warning(c)
-}
-
-// FindsNothing reports whether a result of Locate names no Redis, and leads to no running one with an installation.
-func FindsNothing(c *config.Config) bool {
-	r := &c.Redis
-	if r.Configured || r.URI != "" || r.Peers.Enabled() {
-		return false
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), commandProbeTimeout)
-	defer cancel()
-	return r.Child || backend.ReadContent(ctx, *r) != backend.HasInstallation
+// childHasData reports whether a child Redis has run in the data directory. Tables count too, so that a child which has
+// lost its files is recovered.
+func childHasData(c *config.Config) bool {
+	dir, err := Dir(c)
+	return err == nil && (redisproc.HasFiles(dir) || hasLocalTier(c) || isRestoring(dir))
 }
 
 // RunningChild returns the URI of the child Redis in the settings' data directory, if it is running.

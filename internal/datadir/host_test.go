@@ -2,14 +2,12 @@ package datadir
 
 import (
 	"log/slog"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestTemporaryFilesFallBackToTheDataDirectory(t *testing.T) {
@@ -39,17 +37,16 @@ func TestAnEphemeralServerNeedsNoTemporaryDirectory(t *testing.T) {
 
 func TestOnlyAChildRedisNeedsADataDirectory(t *testing.T) {
 	c := config.Defaults()
-	c.Redis.Host = "127.0.0.1"
-	c.Redis.Port = int(netip.MustParseAddrPort(redistest.Start(t).Addr()).Port())
+	c.Redis.Configured = true
 	o := Options{Log: slog.New(slog.DiscardHandler)}
 	t.Setenv("HOME", "")
 	t.Setenv("XDG_DATA_HOME", "")
 
 	if _, err := ChooseRedis(t.Context(), c, o); err != nil {
-		t.Errorf("with a Redis at the default address: %v", err)
+		t.Errorf("with a Redis in the settings: %v", err)
 	}
 
-	c.Redis.Child = true
+	c.Redis.Configured = false
 	if _, err := ChooseRedis(t.Context(), c, o); err == nil || !strings.Contains(err.Error(), "korvet.redis.data-dir") {
 		t.Errorf("the error does not name the setting: %v", err)
 	}

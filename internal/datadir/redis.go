@@ -24,9 +24,8 @@ type Options struct {
 	Progress func(text string)
 }
 
-// ChooseRedis selects the configured Redis, or else the one that holds the installation: see candidates.prefersChild.
-// If that is the child Redis, it starts it, writes its address into the settings and returns it. A member of a
-// replicated cluster always gets a child, which it uses only through JoinPeers.
+// ChooseRedis starts the child Redis unless the settings name another, makes them lead to it and returns it. A member of
+// a replicated cluster always gets a child, which it uses only through JoinPeers.
 func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.Process, error) {
 	r := &c.Redis
 	if c.IsPeer() {
@@ -36,18 +35,18 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 		return nil, nil
 	}
 	if !c.Broker.Enabled {
-		return nil, checkWorker(ctx, c)
+		return nil, joinChild(c)
 	}
 
 	dir, err := Dir(c)
-	if err == nil { // Only a child needs the directory, so startChild reports that there is none.
-		if err := checkAlone(dir); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, err
 	}
-
-	if !r.Child && choosesDefault(ctx, c, o.Log) {
-		return nil, nil
+	if err := checkAlone(dir); err != nil {
+		return nil, err
+	}
+	if err := checkDefaultAddress(ctx, *r, dir); err != nil {
+		return nil, err
 	}
 
 	child, err := startChild(ctx, c, o)
@@ -55,48 +54,39 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 		return nil, err
 	}
 	forgetPeers(dir)
-	uri := "redis://" + child.Addr()
-	how := "started a child Redis"
+	UseChild(c, "redis://"+child.Addr(), child.Files())
+
+	event := "started a child Redis"
 	if child.Adopted() {
-		how = "adopted the child Redis of an earlier run"
+		event = "adopted the child Redis of an earlier run"
 	}
-	why := "korvet.redis.uri is not set, and no installation was found at the default address: "
-	if r.Child {
-		why = "korvet.redis.child is set: "
-	}
-	o.Log.Info(why+how,
-		"redis", child.Addr(), "dir", child.Dir(), "pid", child.PID(), "connect", "redis-cli -u "+uri)
-	r.Child = true
-	r.URI, r.ChildSocket = uri, child.Socket()
-	r.Managed = child.Files()
-	if !c.Messages.Configured {
-		c.Messages.URI, c.Messages.ChildSocket = uri, r.ChildSocket
-	}
+	o.Log.Info(event, "redis", child.Addr(), "dir", child.Dir(), "pid", child.PID(), "connect", "korvet redis cli")
 	return child, nil
 }
 
-// choosesDefault reports whether a broker uses the Redis at the default address, and logs it if so.
-func choosesDefault(ctx context.Context, c *config.Config, log *slog.Logger) bool {
-	found := findCandidates(ctx, c)
-	if found.prefersChild() {
-		return false
-	}
+// UseChild makes settings lead to a child Redis, for messages too unless they have another Redis.
+func UseChild(c *config.Config, uri string, server *redisproc.Files) {
+	c.Redis.Child = true
+	c.Redis.URI = uri
+	c.Redis.ChildServer = server
+	c.Redis.Managed = server
 
-	log.Info("korvet.redis.uri is not set: using the Redis at the default address", "redis", c.Redis.Address())
-	if warning := found.warning(c); warning != "" {
-		log.Warn(warning)
+	if !c.Messages.Configured || c.Messages.URI == uri {
+		c.Messages.URI = uri
+		c.Messages.ChildServer = server
+		c.Messages.ChildSyncs = c.Redis.ChildSyncs
 	}
-	return true
 }
 
-// checkWorker keeps a standalone worker, which starts no child, from beginning a second installation at the default
-// address. The broker would choose that one at its next start.
-func checkWorker(ctx context.Context, c *config.Config) error {
-	found := findCandidates(ctx, c)
-	if found.childHasData && found.atDefault == backend.NoInstallation {
-		return fmt.Errorf("the installation is in a broker's child Redis, and not in the Redis at %s: "+
-			"name the worker's Redis in korvet.redis.uri", c.Redis.Address())
+// joinChild makes a standalone worker, which starts no Redis, use the child of the broker in its data directory.
+func joinChild(c *config.Config) error {
+	uri, running := RunningChild(*c)
+	if !running {
+		return backend.ErrChildStopped
 	}
+
+	dir, _ := Dir(c) // RunningChild has found it.
+	UseChild(c, uri, redisproc.RunningFiles(dir))
 	return nil
 }
 
@@ -126,6 +116,8 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 		Port:      r.ChildPort,
 		MaxMemory: settings.ChildMemory,
 		Detached:  c.IsPeer(),
+		Synced:    r.ChildSyncs && !c.IsPeer(),
+		Namespace: c.Namespace,
 		Room:      roomOn(disk),
 		Binary:    redisproc.System(o.Out).Ensure,
 		Log:       o.ChildLog(),

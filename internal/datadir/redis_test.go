@@ -18,11 +18,11 @@ func TestUpgradeFindsOnlyARunningChildRedis(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := locate(c), "redis://"+child.Addr(); got.Redis.URI != want || got.Messages.URI != want {
+	if got, want := Locate(c), "redis://"+child.Addr(); got.Redis.URI != want || got.Messages.URI != want {
 		t.Errorf("found %q and %q, want %q", got.Redis.URI, got.Messages.URI, want)
 	}
 	child.Stop(t.Context())
-	if got := locate(c).Redis.URI; got != "" {
+	if got := Locate(c).Redis.URI; got != "" {
 		t.Errorf("found %q after the child stopped", got)
 	}
 }

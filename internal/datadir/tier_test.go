@@ -54,11 +54,11 @@ func TestTheTierIsInTheDataDirectoryUnlessThatCannotWork(t *testing.T) {
 	expectTier(t, dir+"/100%", "")
 	expectNoStart(t, dir+"/100%", "needs korvet.storage.remote.path", "--korvet.storage.layout=shared")
 
-	c := locate(*load(t, "--korvet.redis.data-dir="+dir))
+	c := Locate(*load(t, "--korvet.redis.data-dir="+dir))
 	if c.Storage.Remote.Path != tier || !c.Redis.Child || !c.Overflows() {
 		t.Errorf("a command finds %q, child %v", c.Storage.Remote.Path, c.Redis.Child)
 	}
-	c = locate(*load(t, "--korvet.redis.data-dir="+dir, "--korvet.redis.uri=redis://redis.example"))
+	c = Locate(*load(t, "--korvet.redis.data-dir="+dir, "--korvet.redis.uri=redis://redis.example"))
 	if c.Storage.Remote.Path != "" {
 		t.Errorf("a command for another Redis finds %q", c.Storage.Remote.Path)
 	}
@@ -113,7 +113,7 @@ func TestAPathThatTablesCannotUseGetsALink(t *testing.T) {
 	if target, err := os.Readlink(link); target != dir+"/tier" || !strings.HasPrefix(link, home) {
 		t.Fatalf("%q leads to %q: %v", link, target, err)
 	}
-	if got := locate(settings).Storage.Remote.Path; got != tier {
+	if got := Locate(settings).Storage.Remote.Path; got != tier {
 		t.Errorf("a command finds %q, want %q", got, tier)
 	}
 

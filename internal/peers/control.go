@@ -15,7 +15,7 @@ import (
 
 const (
 	// replicaUser is the only Redis user that may replicate, because WAIT would count any other replica as a member. Its
-	// password is the cluster's id, which is no secret but keeps a Redis from following a stranger on a reused port.
+	// password is the cluster's id, which is random, and which only the members know in full.
 	replicaUser = "korvet-replica"
 
 	// The replication backlog lets a follower catch up after a short cut without a copy of all data. It takes a share

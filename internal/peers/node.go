@@ -45,7 +45,7 @@ type Options struct {
 	ID       int
 	Listener net.Listener // for the peers' connections; the Node closes it
 	DataDir  string       // of the child Redis
-	// DialRedis connects to this machine's Redis, which must have started as a replica of nothing.
+	// DialRedis logs in to this machine's Redis, which must have started as a replica of nothing.
 	DialRedis func(context.Context) (net.Conn, error)
 	// ReplicaBuffer returns the size of a follower's output buffer, which holds the writes that arrive during a full copy.
 	ReplicaBuffer func(maxMemory int64) int64

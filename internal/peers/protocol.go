@@ -91,7 +91,7 @@ func checkSameCluster(a, b string) error {
 	if a == "" || b == "" || a == b {
 		return nil
 	}
-	return mismatchf("the data directories belong to different clusters, %s and %s: "+
+	return mismatchf("the data directories belong to different clusters, %.6s and %.6s: "+
 		"check korvet.peers, or move away the one whose data is not wanted", min(a, b), max(a, b))
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/peers/election"
 	"github.com/korvet-io/korvet/internal/peers/link"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -192,6 +193,10 @@ func (s *server) serveReplica(ctx context.Context, c *link.Conn, r *request) err
 	}
 	redis = s.board.hold(redis, mayFollow)
 	defer redis.Close()
+	// Any account on the follower's machine can connect to its uplink, so the follower's Redis logs in by itself.
+	if err := redisconn.LogOut(ctx, redis); err != nil {
+		return err
+	}
 	s.replaceReplica(r.From, redis)
 	own := newControl(s.opt)
 	defer own.close()

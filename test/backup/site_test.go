@@ -135,8 +135,7 @@ func (s *site) restore(args ...string) *site {
 // redis sends a command to the child Redis.
 func (s *site) redis(command ...string) string {
 	s.Helper()
-	address, _ := redisproc.RunningAddr(s.dir)
-	server, err := redisconn.DialServer(s.Context(), redisconn.Options{Network: "tcp", Address: address, DialTimeout: time.Minute})
+	server, err := redisconn.DialServer(s.Context(), harness.ChildOptions(s.dir))
 	must(s, err)
 	defer server.Close()
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
-	"github.com/redis/rueidis"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,10 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/test/faults/interrupted"
 	"github.com/korvet-io/korvet/test/harness"
 )
+
+const withoutWait = "--korvet.redis.wait-aof=false"
 
 // rack is machines with disks of their own, on one power supply.
 type rack struct {
@@ -28,11 +29,12 @@ type rack struct {
 	seeds    []string
 }
 
-func newRack(t *testing.T, size int) *rack {
+// newRack gives the settings only to a single machine.
+func newRack(t *testing.T, size int, settings ...string) *rack {
 	s := &rack{t: t}
 	peers := harness.NewPeers(t, size)
 	if size == 1 {
-		peers.Settings = nil
+		peers.Settings = settings
 	}
 	for id := range size {
 		disk := harness.NewDisk(t, 4<<30)
@@ -52,21 +54,14 @@ func (s *rack) start() {
 	}
 	for _, m := range s.machines {
 		m.AwaitReady()
-		c := s.redisOf(m)
+		c := harness.ChildClient(s.t, m.DataDir)
 		s.must(nil, c.Do(s.t.Context(), c.B().Arbitrary("CONFIG", "SET", "appendfsync", "no").Build()).Error())
 		c.Close()
 	}
 }
 
-func (s *rack) redisOf(m *harness.Machine) rueidis.Client {
-	address, _ := redisproc.RunningAddr(m.DataDir)
-	c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{address}, DisableCache: true, ForceSingleClient: true})
-	s.must(c, err)
-	return c
-}
-
 func (s *rack) losses() []metadata.Loss {
-	c := s.redisOf(s.machines[0])
+	c := harness.ChildClient(s.t, s.machines[0].DataDir)
 	defer c.Close()
 	losses, err := metadata.ReadLosses(s.t.Context(), c, "korvet")
 	s.must(losses, err)
@@ -155,30 +150,80 @@ func TestWhatClientsBuildOnSurvivesAPowerFailure(t *testing.T) {
 	if err := fenced.Play("t", "commit"); !errors.Is(err, kerr.ProducerFenced) {
 		t.Errorf("the commit of a fenced producer: got %v, want PRODUCER_FENCED", err)
 	}
+}
+
+func TestNothingAcknowledgedIsLostInAPowerFailure(t *testing.T) {
+	for name, versions := range map[string]*kversion.Versions{"version 1": kversion.V3_6_0(), "version 2": kversion.Stable()} {
+		t.Run("transactions of "+name, func(t *testing.T) {
+			s := newRack(t, 1)
+			ctx := t.Context()
+			s.must(s.admin().CreateTopics(ctx, 1, 1, nil, "t", "plain"))
+			producer := interrupted.Franz(t, s.seeds, kgo.MaxVersions(versions))
+
+			s.must(s.client().ProduceSync(ctx, &kgo.Record{Topic: "plain", Value: []byte("acknowledged")}).First())
+			s.cutPower()
+			s.expectValues("plain", "acknowledged")
+
+			offsets := kadm.Offsets{}
+			offsets.AddOffset("plain", 0, 1, -1)
+			s.must(nil, s.admin().CommitAllOffsets(ctx, "group", offsets))
+			s.cutPower()
+			if commits, err := s.admin().FetchOffsets(ctx, "group"); err != nil || commits["plain"][0].At != 1 {
+				t.Errorf("the commits are %+v: %v", commits, err)
+			}
+
+			// Flink commits after its checkpoint, and cannot send the records again. So the open one must not abort.
+			s.must(nil, producer.Play("t", "init,begin,send 0 committed,commit"))
+			s.cutPower()
+			s.must(nil, producer.Play("t", "begin,send 0 open"))
+			s.cutPower()
+			s.must(nil, producer.Play("t", "commit"))
+			s.expectValues("t", "committed", "open")
+
+			if losses := s.losses(); len(losses) > 0 {
+				t.Errorf("it reports %+v", losses)
+			}
+		})
+	}
+}
+
+// expectValues reads a topic's first committed records.
+func (s *rack) expectValues(topic string, want ...string) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+	defer cancel()
+	consumer := s.client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer consumer.Close()
+
+	var got []string
+	for len(got) < len(want) && ctx.Err() == nil {
+		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
+	}
+	if !slices.Equal(got, want) {
+		s.t.Errorf("%s has %q, want %q", topic, got, want)
+	}
+}
+
+func TestATransactionAbortsIfItDidNotWaitForTheDisk(t *testing.T) {
+	s := newRack(t, 1, withoutWait)
+	s.must(s.admin().CreateTopic(t.Context(), 1, 1, nil, "t"))
+	producer := interrupted.Franz(t, s.seeds, kgo.MaxVersions(kversion.V3_6_0()))
 
 	// Without a trace of the second transaction, its commit would pass for a repetition of the first.
-	s.must(nil, successor.Play("t", "init,begin,send 0 first,commit"))
-	s.must(s.admin().CreateTopic(ctx, 1, 1, nil, "causes-a-sync"))
-	s.must(nil, successor.Play("t", "begin,send 0 second"))
+	s.must(nil, producer.Play("t", "init,begin,send 0 first,commit"))
+	s.must(s.admin().CreateTopic(t.Context(), 1, 1, nil, "causes-a-sync"))
+	s.must(nil, producer.Play("t", "begin,send 0 second"))
 	s.cutPower()
-	if err := successor.Play("t", "commit"); !errors.Is(err, kerr.UnknownProducerID) {
+	if err := producer.Play("t", "commit"); !errors.Is(err, kerr.UnknownProducerID) {
 		t.Errorf("the commit of a lost transaction: got %v, want UNKNOWN_PRODUCER_ID", err)
 	}
 }
 
-func TestAPowerFailureLeavesATrace(t *testing.T) {
+func TestAPowerFailureLeavesATraceIfNothingWaitedForTheDisk(t *testing.T) {
 	for size, kind := range map[int]string{1: metadata.Crash, 3: metadata.LossyElection} {
 		t.Run(fmt.Sprint(size, " machines"), func(t *testing.T) {
-			s := newRack(t, size)
-			if size == 1 {
-				s.machines[0].Crash()
-				s.start()
-				if losses := s.losses(); len(losses) > 0 {
-					t.Fatalf("after processes were killed on a machine that stayed up: %+v", losses)
-				}
-			} else {
-				s.must(s.admin().CreateTopic(t.Context(), 1, -1, nil, "causes-a-sync"))
-			}
+			s := newRack(t, size, withoutWait)
+			s.must(s.admin().CreateTopic(t.Context(), 1, -1, nil, "causes-a-sync"))
 
 			s.cutPower()
 			eventually(t, "one loss with its time span", func() error {
@@ -192,46 +237,15 @@ func TestAPowerFailureLeavesATrace(t *testing.T) {
 	}
 }
 
-func TestNoConsumerSkipsRecordsAfterAPowerFailure(t *testing.T) {
-	for name, c := range map[string]struct {
-		versions   *kversion.Versions
-		nextOffset int64
-	}{
-		"with leader epochs, it notices the truncation": {kversion.Stable(), 0},
-		"without them, what it has read is on disk":     {kversion.V2_0_0(), 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newRack(t, 1)
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-			defer cancel()
-			s.must(s.admin().CreateTopic(ctx, 1, 1, nil, "t"))
-			produce := func(value string) {
-				s.must(s.client().ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte(value)}).First())
-			}
-			consumer := s.client(kgo.ConsumeTopics("t"), kgo.MaxVersions(c.versions))
-			next := func() *kgo.Record {
-				for {
-					if records := consumer.PollRecords(ctx, 1).Records(); len(records) > 0 {
-						return records[0]
-					}
-					s.must(nil, ctx.Err())
-				}
-			}
+func TestNoConsumerSeesARecordThatAPowerFailureTakesBack(t *testing.T) {
+	s := newRack(t, 1)
+	s.must(s.admin().CreateTopic(t.Context(), 1, 1, nil, "t"))
+	producer := s.client(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 
-			produce("before")
-			next()
-			consumer.PauseFetchTopics("t")
-			s.cutPower()
-			produce("first")
-			produce("second")
-			consumer.ResumeFetchTopics("t")
-
-			// The kernel may have written the earlier record by itself, so the offset is a lower bound.
-			if r := next(); string(r.Value) != "first" || r.Offset < c.nextOffset {
-				t.Errorf("the consumer continues with %q at offset %d", r.Value, r.Offset)
-			}
-		})
-	}
+	s.must(producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("seen")}).First())
+	s.expectValues("t", "seen")
+	s.cutPower()
+	s.expectValues("t", "seen")
 }
 
 func TestDeletedRecordsStayDeletedAfterAPowerFailure(t *testing.T) {

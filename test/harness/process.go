@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -76,6 +78,9 @@ func (p *process) spawn() error {
 	defer func() { _ = out.Close() }()
 	cmd := exec.Command(p.binary, p.args...)
 	cmd.Env = append(cmd.Environ(), p.env...)
+	if p.mayUseVolatileRedis() {
+		cmd.Env = append(cmd.Env, "KORVET_REDIS_ALLOW_VOLATILE=true")
+	}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = EndWithParent()
 	if err := cmd.Start(); err != nil {
@@ -88,6 +93,13 @@ func (p *process) spawn() error {
 		close(exited)
 	}()
 	return nil
+}
+
+// mayUseVolatileRedis reports whether the child is a broker that would refuse the Redis of most tests, which has no
+// persistence. The releases accept such a Redis, and refuse the setting.
+func (p *process) mayUseVolatileRedis() bool {
+	isRelease := func(word string) bool { return strings.Contains(word, releasePrefix) }
+	return slices.Contains(p.args, "server") && !isRelease(p.binary) && !slices.ContainsFunc(p.args, isRelease)
 }
 
 // kill sends SIGKILL to the child, if it is running, and waits for it to exit.

@@ -30,6 +30,9 @@ func Releases() []string {
 	return []string{Format1, Format2, Format3, Format4, Format5, Format6, Format7, Format8}
 }
 
+// releasePrefix, in the cache, precedes the commit in the name of a release's binary.
+const releasePrefix = "releases/korvet-"
+
 // ErrNoHistory means that a shallow checkout lacks a released commit.
 var ErrNoHistory = errors.New("not in this checkout: run git fetch --unshallow")
 
@@ -57,7 +60,7 @@ func BuildRelease(commit string) (string, error) {
 		return "", fmt.Errorf("commit %s is %w", commit, ErrNoHistory)
 	}
 
-	return testcache.Program(filepath.Join("releases", "korvet-"+commit[:7]), func(binary string) error {
+	return testcache.Program(releasePrefix+commit[:7], func(binary string) error {
 		return compileCommit(root, commit, binary)
 	})
 }

@@ -2,11 +2,9 @@ package life
 
 import (
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/peers"
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -91,10 +89,6 @@ func (w *world) killBroker(_ *topic, r *rand.Rand) {
 
 func (w *world) killMachine(_ *topic, r *rand.Rand) {
 	m := w.victim(r)
-	if w.peers == nil {
-		w.pause()
-		w.awaitWritten(m)
-	}
 	m.Crash()
 	w.lastKill = time.Now()
 
@@ -107,20 +101,4 @@ func (w *world) killMachine(_ *topic, r *rand.Rand) {
 		m.LoseDisk()
 	}
 	w.startAll()
-}
-
-// awaitWritten waits until a Redis has written its buffer to the append-only file. While the disk is busy, a single
-// machine acknowledges up to two seconds of writes before that, and does not promise that they survive its Redis.
-func (w *world) awaitWritten(m *harness.Machine) {
-	server, err := redisconn.DialServer(w.t.Context(), redisconn.Options{Network: "tcp", Address: m.RedisAddr, DialTimeout: patience})
-	must(w.t, err)
-	defer server.Close()
-
-	w.await("the append-only file", func() error {
-		reply, err := server.Do(w.t.Context(), "INFO", "persistence")
-		if err == nil && !strings.Contains(reply.Str, "aof_buffer_length:0\r") {
-			return pending("Redis has writes in its buffer")
-		}
-		return err
-	})
 }

@@ -178,20 +178,20 @@ func (s *Storage) snapshot(ctx context.Context, mark string) (*redisproc.Snapsho
 		return s.fetchSnapshot(ctx)
 	}
 
-	if err := awaitMark(ctx, withRedis(s.cfg, childURI), mark); err != nil {
+	dir, _ := datadir.Dir(s.cfg) // RunningChild has found it.
+	if err := awaitMark(ctx, withChild(s.cfg, childURI, redisproc.RunningFiles(dir)), mark); err != nil {
 		return nil, fmt.Errorf("wait for this machine's Redis to catch up with the primary: %w", err)
 	}
-	dir, _ := datadir.Dir(s.cfg) // RunningChild has found it.
 	return redisproc.OpenSnapshot(ctx, dir)
 }
 
-// withRedis returns settings that lead to one server on this machine, which has no password and no replicas.
-func withRedis(c *config.Config, uri string) *config.Config {
+// withChild returns settings that lead to one server on this machine, and to none of its replicas.
+func withChild(c *config.Config, uri string, server *redisproc.Files) *config.Config {
 	local := *c
 	local.Redis = config.Defaults().Redis
-	local.Redis.URI = uri
 	local.Redis.Namespace = c.Namespace
 	local.Messages = local.Redis
+	datadir.UseChild(&local, uri, server)
 	return &local
 }
 

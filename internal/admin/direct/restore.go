@@ -214,7 +214,7 @@ func openSnapshot(ctx context.Context, c *config.Config, server *redisproc.Proce
 	if err != nil {
 		return nil, err
 	}
-	s, err := OpenRedis(withRedis(c, fmt.Sprintf("redis://%s/%d", server.Addr(), options.DB)))
+	s, err := OpenRedis(withChild(c, fmt.Sprintf("redis://%s/%d", server.Addr(), options.DB), server.Files()))
 	if err != nil {
 		return nil, err
 	}

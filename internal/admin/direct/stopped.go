@@ -69,8 +69,7 @@ func (p *stopProbe) runningOnChild(ctx context.Context, dir string) (string, err
 
 	// The Redis of a killed broker keeps running, and other processes may use it.
 	if _, alive := redisproc.RunningAddr(dir); alive {
-		located, _ := datadir.Locate(*p.cfg)
-		return p.registered(ctx, located)
+		return p.registered(ctx, datadir.Locate(*p.cfg))
 	}
 
 	if !datadir.UsesStore(dir, p.cfg) { // It may be left from a trial, while the cluster runs elsewhere.

@@ -54,10 +54,7 @@ func (d diagnosis) installation(ctx context.Context, asClient bool) []Finding {
 	if d.Redis.Peers.Enabled() {
 		return d.replicated(ctx)
 	}
-	if d.Redis.Configured || d.Redis.URI != "" {
-		return d.withRedis(ctx)
-	}
-	if asClient || backend.AwaitsChild(d.Redis) || !backend.RedisResponds(ctx, d.Redis.Address()) {
+	if backend.AwaitsChild(d.Redis) {
 		return d.withoutRedis(ctx, asClient)
 	}
 	return d.withRedis(ctx)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/peers/link"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -22,7 +23,7 @@ const (
 	refusalLimit = time.Second
 )
 
-// CheckAddress fails unless an address is host:port on the loopback interface. The proxy has no login.
+// CheckAddress fails unless an address is host:port on the loopback interface. The proxy has no TLS.
 func CheckAddress(address string) error {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -30,7 +31,7 @@ func CheckAddress(address string) error {
 	}
 	ip, _ := netip.ParseAddr(host) // a name is not loopback
 	if !ip.IsLoopback() && host != "localhost" {
-		return fmt.Errorf("%q is not a loopback address such as 127.0.0.1:6380: the proxy has no login, "+
+		return fmt.Errorf("%q is not a loopback address such as 127.0.0.1:6380: the proxy has no TLS, "+
 			"so run one on each reader's machine", address)
 	}
 	return nil
@@ -79,6 +80,9 @@ func (p Proxy) Serve(ctx context.Context, l net.Listener) {
 func (p Proxy) forward(ctx context.Context, client net.Conn) {
 	defer client.Close()
 	primary, err := p.DialPrimary(ctx)
+	if err == nil { // Any account of this machine can connect, so each client logs in by itself.
+		err = redisconn.LogOut(ctx, primary)
+	}
 	if err == nil {
 		link.Splice(ctx, client, primary)
 	} else if ctx.Err() == nil {

@@ -101,7 +101,7 @@ func TestOnlyTheEventAndTheLinkExceed80Columns(t *testing.T) {
 		Start: 100_000_000, Tiered: 199_999_999}, {}, {}}}
 	s := Sample{GroupState: "Stable", Tier: tier, Partitions: []Partition{{Start: 100_000_000, End: 200_000_000,
 		Committed: 123_456_789, Reader: 2}}, LastEvent: "{}"}
-	for _, line := range lines(Endpoints{Kafka: place, HTTP: place, Redis: place, RedisPort: "65535",
+	for _, line := range lines(Endpoints{Kafka: place, HTTP: place, Redis: place, RedisCLI: "bin/korvet-demo redis cli",
 		Namespace: "korvet", Program: "bin/korvet", Catalog: "http://" + place + "/iceberg"}, s, 40) {
 		if n := utf8.RuneCountInString(line); n > 80 && !isLink(line) {
 			t.Errorf("%d columns: %s", n, line)

@@ -11,7 +11,7 @@ import (
 // Endpoints are the addresses and names that the view shows for connecting other tools.
 type Endpoints struct {
 	Kafka, HTTP, Redis string // host:port
-	RedisPort          string // of Redis, for redis-cli
+	RedisCLI           string // the command that opens redis-cli on it
 	Namespace          string
 	Catalog            string // URL of the Iceberg REST catalog; empty without a remote tier
 	Postgres           string // the connection string of the PostgreSQL port, which is on if there is a catalog
@@ -117,7 +117,7 @@ func (p Endpoints) hints(height int) (out []string) {
 	consume := []string{fmt.Sprintf("  %s consume %s -b %s --num 5", p.Program, Topic, p.Kafka)}
 	groups := []string{fmt.Sprintf("  %s groups describe --all-groups -b %s", p.Program, p.Kafka)}
 	redis := []string{
-		fmt.Sprintf("  redis-cli -p %s XREVRANGE %s:storage:local:%s:0 + - COUNT 1", p.RedisPort, p.Namespace, Topic),
+		fmt.Sprintf("  %s XREVRANGE %s:storage:local:%s:0 + - COUNT 1", p.RedisCLI, p.Namespace, Topic),
 	}
 
 	all := [][]string{consume, groups, redis}

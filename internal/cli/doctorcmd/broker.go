@@ -12,10 +12,10 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/cli/eitherway"
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 )
 
@@ -27,7 +27,7 @@ func (f *doctorFlags) checkInstallation(ctx context.Context, e *process.Env) []d
 	}
 
 	c, findings := f.loadSettings(e, f.broker.Named)
-	lacksSettings := f.settings.UsesDefaults(e) && (c == nil || datadir.FindsNothing(c))
+	lacksSettings := f.settings.UsesDefaults(e) && (c == nil || backend.AwaitsChild(c.Redis))
 	if lacksSettings {
 		if asked, err := f.ask(ctx); err == nil {
 			return asked
@@ -78,7 +78,7 @@ func (f *doctorFlags) askOrFallBack(ctx context.Context, e *process.Env) []docto
 	if c == nil {
 		return append(findings, f.explainRefusal(ctx, e, refusal)...)
 	}
-	if f.settings.UsesDefaults(e) && datadir.FindsNothing(c) {
+	if f.settings.UsesDefaults(e) && backend.AwaitsChild(c.Redis) {
 		return f.explainRefusal(ctx, e, refusal)
 	}
 	if other := f.checkSameCluster(e, c); other != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/cli/connection"
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/cli/settings"
 	"github.com/korvet-io/korvet/internal/cli/usage"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
@@ -86,7 +86,7 @@ func (w Work[T]) checkUnambiguous(quiet process.Env) error {
 		return nil
 	}
 	c, err := w.Settings.LoadUnchecked(&quiet)
-	if err != nil || datadir.FindsNothing(c) {
+	if err != nil || backend.AwaitsChild(c.Redis) {
 		return nil
 	}
 
@@ -128,7 +128,7 @@ func (w Work[T]) lacksSettings(e *process.Env, c *config.Config) bool {
 		return false
 	}
 	lacksTier := w.NeedsTier && c.Storage.Remote.Path == ""
-	return lacksTier || datadir.FindsNothing(c)
+	return lacksTier || backend.AwaitsChild(c.Redis)
 }
 
 func (w Work[T]) askBroker(ctx context.Context) (result T, _ error) {

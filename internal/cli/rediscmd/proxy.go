@@ -28,9 +28,9 @@ func newProxy(e *process.Env) *cobra.Command {
 		Short: "Let Redis clients on this machine reach a replicated cluster",
 		Long: `Forward each connection to the primary of a replicated cluster, until it is interrupted. It runs on any machine that
 has korvet.peers and the secret. An election closes the connections, and clients that reconnect reach the new primary.
-It has no login and gives full access to Redis, so it listens only on a loopback address.` + settings.Help,
+Clients need a login from 'korvet redis create-reader'. The proxy has no TLS, so it listens only on a loopback address.` + settings.Help,
 		Example: `  korvet redis proxy --listen 127.0.0.1:6380 --korvet.peers=a,b,c --korvet.peer-secret-file=secret
-  redis-cli -p 6380 XREAD STREAMS korvet:storage:local:orders:0 0`,
+  redis-cli -u redis://reader-shipping:PASSWORD@127.0.0.1:6380 XREAD STREAMS korvet:storage:local:orders:0 0`,
 		Args:        usage.NoArgs,
 		Annotations: settings.Annotation,
 		RunE:        func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), e) },

@@ -1,4 +1,4 @@
-// Package rediscmd implements korvet redis, which checks Redis, forwards to its primary and recounts its replicas.
+// Package rediscmd implements korvet redis, which checks Redis, lets native readers reach it and recounts its replicas.
 package rediscmd
 
 import (
@@ -21,12 +21,12 @@ import (
 // New returns korvet redis.
 func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "redis check|proxy|recount-replicas",
+		Use:   "redis check|cli|create-reader|list-readers|delete-reader|proxy|recount-replicas",
 		Short: "Check the Redis that stores the records, reach it, and count its replicas",
 		Args:  usage.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newCheck(e), newProxy(e), newRecountReplicas(e))
+	cmd.AddCommand(newCheck(e), newCLI(e), newCreateReader(e), newListReaders(e), newDeleteReader(e), newProxy(e), newRecountReplicas(e))
 	return cmd
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/cli/connection"
 	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/cli/process"
@@ -103,7 +104,7 @@ func (f *Flags) LoadOrDemo(e *process.Env) (*config.Config, error) {
 // OrDemo returns the settings of the running demo if the user has named no cluster and c leads to none, and otherwise c.
 func (f *Flags) OrDemo(e *process.Env, c *config.Config) *config.Config {
 	settings := demo.RunningSettings()
-	if settings == nil || !f.UsesDefaults(e) || connection.Ambient(e).Named || !datadir.FindsNothing(c) {
+	if settings == nil || !f.UsesDefaults(e) || connection.Ambient(e).Named || !backend.AwaitsChild(c.Redis) {
 		return c
 	}
 
@@ -114,8 +115,7 @@ func (f *Flags) OrDemo(e *process.Env, c *config.Config) *config.Config {
 	}
 
 	fmt.Fprintln(e.Err, "korvet: using the running demo in", ofDemo.Redis.DataDir)
-	located, _ := datadir.Locate(*ofDemo)
-	return located
+	return datadir.Locate(*ofDemo)
 }
 
 // LoadUnchecked reads the settings. A user who may not read the service's file gets a warning and the defaults.
@@ -150,10 +150,5 @@ func (f *Flags) LoadFile(e *process.Env, file string) (*config.Config, error) {
 		return nil, err
 	}
 	f.Values = values
-
-	c, warning := datadir.Locate(*c)
-	if warning != "" {
-		e.Warn(warning)
-	}
-	return c, nil
+	return datadir.Locate(*c), nil
 }

@@ -58,6 +58,7 @@ type Primary struct {
 	halfMayGo bool // half of the servers may continue, if witnesses agree
 	witnesses bool // Sentinel or Cluster can say whether it is still the primary
 	aof       bool
+	noAOF     bool // unlike !aof, this is false if the server does not tell
 	waitAOF   bool
 }
 
@@ -104,28 +105,40 @@ func (s Source) readRedis(ctx context.Context) (*Report, error) {
 	if s.Messages != nil {
 		maps.Copy(nodes, s.Messages.Nodes())
 	}
-	addresses := slices.Sorted(maps.Keys(nodes))
-	primaries, failures := make([]Primary, len(addresses)), make([]error, len(addresses))
+	var primaries []Primary
+	var primaryErr error
 	var reading sync.WaitGroup
-	for i, address := range addresses {
-		reading.Go(func() { primaries[i], failures[i] = readPrimary(ctx, address, nodes[address]) })
-	}
+	reading.Go(func() { primaries, primaryErr = readPrimaries(ctx, nodes) })
 	losses, lossErr := metadata.ReadLosses(ctx, s.Metadata, s.Namespace)
 	brokers, brokerErr := metadata.ReadBrokers(ctx, s.Metadata, s.Namespace, s.Stale)
 	reading.Wait()
 
 	r := newReport()
 	r.Losses = append(r.Losses, losses...)
-	for i, p := range primaries {
-		if failures[i] == nil {
-			r.Primaries = append(r.Primaries, p)
-		}
-	}
+	r.Primaries = append(r.Primaries, primaries...)
 	r.Survives = "Which failures this installation survives is not known, because a Redis primary does not respond."
-	if len(r.Primaries) == len(addresses) && len(addresses) > 0 {
+	if primaryErr == nil && len(primaries) > 0 {
 		r.Survives = survives(r.weakest(), len(brokers.Live))
 	}
-	return r, errors.Join(errors.Join(failures...), cmp.Or(lossErr, brokerErr))
+	return r, errors.Join(primaryErr, cmp.Or(lossErr, brokerErr))
+}
+
+// readPrimaries returns those that respond, in the order of their addresses.
+func readPrimaries(ctx context.Context, nodes map[string]rueidis.Client) (responding []Primary, _ error) {
+	addresses := slices.Sorted(maps.Keys(nodes))
+	primaries, failures := make([]Primary, len(addresses)), make([]error, len(addresses))
+	var reading sync.WaitGroup
+	for i, address := range addresses {
+		reading.Go(func() { primaries[i], failures[i] = readPrimary(ctx, address, nodes[address]) })
+	}
+	reading.Wait()
+
+	for i, p := range primaries {
+		if failures[i] == nil {
+			responding = append(responding, p)
+		}
+	}
+	return responding, errors.Join(failures...)
 }
 
 func readPrimary(ctx context.Context, address string, node rueidis.Client) (Primary, error) {
@@ -141,7 +154,8 @@ func readPrimary(ctx context.Context, address string, node rueidis.Client) (Prim
 		halfMayGo: o.Durability.MinReplicas < 0 && replication.Known%2 == 1,
 		witnesses: o.Cluster || o.Sentinel.Master != "",
 		aof:       redisconn.InfoField(persistence, "aof_enabled") == "1",
-		waitAOF:   o.WaitAOF,
+		noAOF:     redisconn.InfoField(persistence, "aof_enabled") == "0",
+		waitAOF:   o.WaitsForDisk(),
 	}
 	for _, r := range replication.Replicas {
 		state := InSync

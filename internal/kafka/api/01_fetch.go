@@ -234,7 +234,6 @@ func (f *fetch) watch() {
 // finish sends the response.
 func (f *fetch) finish() {
 	f.end()
-	f.awaitDisk()
 	f.reauthorize()
 	f.handler.throttle.charge(f.call, f.meter, f.bytes)
 	f.recordMetrics()

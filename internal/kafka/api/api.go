@@ -46,9 +46,6 @@ type Deps struct {
 	Random     io.Reader // for session and producer ids; must be safe for concurrent use
 	Log        *slog.Logger
 	Metrics    Metrics
-
-	// SyncRecords returns once all records so far are on disk. It is nil where replicas or the operator see to that.
-	SyncRecords func(context.Context) error
 }
 
 // API passes each request to the handler of its family. It is safe for concurrent use.

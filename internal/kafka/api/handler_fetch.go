@@ -28,7 +28,6 @@ type fetchHandler struct {
 	fetchPartitionMaxBytes int
 
 	sessions *fetchSessions
-	synced   *syncedLogs
 	fetching *sizeBudget // per-partition state of running fetches
 }
 
@@ -52,7 +51,6 @@ func newFetchHandler(d *Deps, s *Settings, shared *collaborators) *fetchHandler 
 		fetchPartitionMaxBytes: s.FetchPartitionMaxBytes,
 
 		sessions: newFetchSessions(s.MaxFetchSessions, s.FetchSessionEvictAfter, d.Random),
-		synced:   &syncedLogs{sync: d.SyncRecords},
 		fetching: newSizeBudget(maxFetchingBytes, smallFetching),
 	}
 }

@@ -19,6 +19,8 @@ func persistence(f Facts, _ Use) []Finding {
 		found.Why = "a crash loses the records acknowledged since the last snapshot"
 		found.Cure = appendOnlyCure
 		found.Settings = []string{appendOnly, "appendfsync everysec"}
+	case f.Synced:
+		found.Seen = "append-only file, which acks=all waits for: a crash or power cut loses nothing that it has acknowledged"
 	case fsync == "no":
 		found.Level, found.Seen = Warning, "append-only file, appendfsync no"
 		found.Why = "a power cut loses writes that were not yet flushed to disk, half a minute or more"

@@ -3,12 +3,11 @@ package redischeck
 import "strings"
 
 // forChild adapts a finding to the child Redis of a single broker. That server has no redis.conf, forgets CONFIG SET at
-// its next start, and would lock its broker out if it were given a password.
+// its next start, and gets its password from its data directory.
 func forChild(f Finding) Finding {
 	switch {
 	case f.Check == "users" && f.Level != OK:
-		f.Cure = "only users of this machine reach the child Redis; keep others off the machine, " +
-			"and do not give it a password, which would lock the broker out"
+		f.Cure = "restart korvet, and give other programs a login with 'korvet redis create-reader'"
 	case f.Check == "maxmemory" && len(f.Settings) > 0:
 		f.Cure = "set korvet.redis.child-maxmemory to at most half of the machine's memory"
 	case f.Check == "maxclients":

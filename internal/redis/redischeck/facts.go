@@ -34,6 +34,7 @@ type Facts struct {
 	SingleShard bool // it is a cluster whose slots are all on one primary
 	Shards      int  // of its cluster; 0 if it has none
 	Routed      bool // korvet.redis.cluster is set
+	Synced      bool // korvet syncs the append-only file before it acknowledges
 	WaitAOF     bool // korvet.redis.wait-aof is set
 	Replication redisconn.Replication
 }
@@ -53,7 +54,7 @@ var configNames = [...]string{
 // ReadStart collects the facts that JudgeStart needs. It fails only if Redis is unavailable.
 func ReadStart(ctx context.Context, client rueidis.Client, namespace string) (Facts, error) {
 	o := redisconn.OptionsOf(client)
-	f := Facts{Routed: o.Cluster, WaitAOF: o.WaitAOF}
+	f := Facts{Routed: o.Cluster, WaitAOF: o.WaitAOF, Synced: o.Disk != nil}
 	text, refused, err := runText(ctx, client, client.B().Info().Build())
 	if err != nil {
 		return f, fmt.Errorf("read INFO: %w", err)

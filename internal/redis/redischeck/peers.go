@@ -6,8 +6,6 @@ import "strings"
 // listens only on its own machine, and has the other members as its replicas.
 func forPeers(f Finding) Finding {
 	switch {
-	case f.Check == "users":
-		return Finding{Check: f.Check, Level: OK, Seen: "only holders of the peer secret and users of the machines reach it"}
 	case f.Check == "persistence" && f.Level == OK:
 		f.Seen = strings.Replace(f.Seen, "a crash or power cut loses", "a power cut of all machines loses", 1)
 	case f.Check == "replicas" && f.Level != OK:

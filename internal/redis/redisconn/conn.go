@@ -127,17 +127,14 @@ func connectAs(ctx context.Context, o *Options, login Credentials) (*Conn, error
 	return c, nil
 }
 
-// dialServer prefers the server's Unix socket, which costs both sides less CPU than TCP on the loopback interface.
 func dialServer(ctx context.Context, o *Options) (net.Conn, error) {
 	if o.Dial != nil {
 		return o.Dial(ctx)
 	}
-	d := net.Dialer{KeepAlive: keepAlive}
-	if o.Socket != "" {
-		if c, err := d.DialContext(ctx, "unix", o.Socket); err == nil {
-			return c, nil
-		}
+	if o.DialChild != nil {
+		return o.DialChild(ctx)
 	}
+	d := net.Dialer{KeepAlive: keepAlive}
 	return d.DialContext(ctx, o.Network, o.Address)
 }
 

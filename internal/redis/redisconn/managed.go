@@ -17,6 +17,15 @@ type Managed interface {
 	Timeline(ctx context.Context) (string, error)
 }
 
+// Disk is the disk of a child Redis that has the only copy of its data. It is safe for concurrent use.
+type Disk interface {
+	// SyncRun returns nil once every write that the server with this run id has accepted before the call is on disk.
+	SyncRun(ctx context.Context, runID string) error
+}
+
+// WaitsForDisk reports whether a write is confirmed only once the primary has synced it.
+func (o *Options) WaitsForDisk() bool { return o.WaitAOF || o.Disk != nil }
+
 func managedOf(c rueidis.Client) Managed {
 	if own, ok := c.(*client); ok {
 		return own.topology.opts.Managed

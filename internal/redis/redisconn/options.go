@@ -16,7 +16,8 @@ import (
 type Options struct {
 	Network string // tcp or unix
 	Address string
-	Socket  string // if set, a Unix socket of the server at Address, which is tried first
+	// DialChild, if set, connects and logs in to the child Redis that listens at Address.
+	DialChild func(context.Context) (net.Conn, error)
 	// Dial, if set, connects to the primary of korvet's peers. Address then only names them in messages.
 	Dial     func(context.Context) (net.Conn, error)
 	Username string
@@ -30,6 +31,7 @@ type Options struct {
 	Sentinel Sentinel // if it names a master, Address is not used
 
 	WaitAOF    bool // confirm writes with WAITAOF in place of WAIT
+	Disk       Disk // if set, writes are confirmed only once it has synced them
 	Durability Durability
 	Managed    Managed // nil unless korvet runs this Redis
 

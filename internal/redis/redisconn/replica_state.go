@@ -17,7 +17,7 @@ const (
 // CountReplicas, as Durability.Replicas, takes the number of replicas from Redis.
 const CountReplicas = -1
 
-// Durability configures what a write waits for, in addition to Options.WaitAOF. The zero value waits for no replica.
+// Durability configures what a write waits for, in addition to the disk. The zero value waits for no replica.
 type Durability struct {
 	Namespace   string
 	Replicas    int // of each primary, or CountReplicas

@@ -51,7 +51,7 @@ func newReplicaTracker(t *Topology, e *Endpoint, p *positions) *replicaTracker {
 // awaited reports whether writes need a confirmation. Before the first count they might.
 func (r *replicaTracker) awaited() bool {
 	s := r.state.Load()
-	return r.topology.opts.WaitAOF || !s.counted() || s.replicated()
+	return r.topology.opts.WaitsForDisk() || !s.counted() || s.replicated()
 }
 
 func (r *replicaTracker) update(change func(*replicaState)) *replicaState {

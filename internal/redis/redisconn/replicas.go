@@ -14,8 +14,9 @@ var ErrReplicasBehind = errors.New("replicas have not acknowledged the write yet
 
 var errReplaced = fmt.Errorf("%w: redis restarted or failed over", ErrReplicasBehind)
 
-// Replicas confirms that writes have reached every replica that is in sync, and with Options.WaitAOF that they are on
-// disk. See docs/adr/redis-failover.md. It is safe for concurrent use, and only its methods with a context block.
+// Replicas confirms that writes have reached every replica that is in sync, and that they are on disk if
+// Options.WaitsForDisk. See docs/adr/redis-failover.md. It is safe for concurrent use, and only its methods with a
+// context block.
 type Replicas struct {
 	topology  *Topology
 	positions positions
@@ -29,7 +30,7 @@ type Replicas struct {
 
 // NewReplicas returns the Replicas of a topology, or nil if its options wait for nothing.
 func NewReplicas(t *Topology) *Replicas {
-	if t.opts.Durability.Replicas == 0 && !t.opts.WaitAOF {
+	if t.opts.Durability.Replicas == 0 && !t.opts.WaitsForDisk() {
 		return nil
 	}
 	r := &Replicas{topology: t}

@@ -19,8 +19,8 @@ type request struct {
 	done      func(error)
 }
 
-// waiter serves the confirmations of one primary, one WAIT at a time. Each WAIT is for the replicas that are in sync,
-// so a request that needs more than those fails at once and delays no other.
+// waiter serves the confirmations of one primary, one sync and WAIT at a time. Each WAIT is for the replicas that are
+// in sync, so a request that needs more than those fails at once and delays no other.
 type waiter struct {
 	*replicaTracker
 	kick chan struct{}
@@ -95,6 +95,11 @@ func (w *waiter) serve(ctx context.Context, batch []request) error {
 	if s.identity != w.conn.identity {
 		return errReplaced
 	}
+	if err := w.syncDisk(ctx, s.identity); err != nil {
+		failAll(batch, err)
+		return nil
+	}
+
 	mayBeConfirmed := func(q request) bool { return q.identity == s.identity && s.required(q.minInSync) <= s.inSync }
 	needsWait := s.replicated() || w.topology.opts.WaitAOF
 	if !needsWait || !slices.ContainsFunc(batch, mayBeConfirmed) {
@@ -127,6 +132,23 @@ func (w *waiter) serve(ctx context.Context, batch []request) error {
 			owned = owned[1:]
 		}
 		q.done(cmp.Or(moved, q.result(s, result)))
+	}
+	return nil
+}
+
+// syncDisk puts a server's writes so far on Options.Disk, if there is one. The requests that arrive meanwhile share the
+// next sync.
+func (w *waiter) syncDisk(ctx context.Context, server Identity) error {
+	disk := w.topology.opts.Disk
+	if disk == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, durableTimeout)
+	defer cancel()
+	if err := disk.SyncRun(ctx, server.RunID); err != nil {
+		w.endpoint.log.Warn("writes are not acknowledged until they are on disk", "error", err)
+		return fmt.Errorf("%w: %v", ErrReplicasBehind, err)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func DialServer(ctx context.Context, o Options) (*Server, error) {
 func (o Options) At(address string) Options {
 	if address != o.Address {
 		o.Network, o.Address = "tcp", address
-		o.Socket = ""
+		o.DialChild = nil
 	}
 	return o
 }

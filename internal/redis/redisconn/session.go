@@ -2,6 +2,7 @@ package redisconn
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"time"
 
@@ -50,6 +51,20 @@ func (s *Session) Close() {
 	if s != nil {
 		_ = s.socket.Close()
 	}
+}
+
+// LogOut takes from an idle connection the rights that it has logged in with, so that it can be handed to a client who
+// must log in itself. After an error the connection is closed.
+func LogOut(ctx context.Context, conn net.Conn) error {
+	replies, err := NewSession(conn, conn).exchange(ctx, [][]string{{"RESET"}})
+	if err == nil {
+		err = replies[0].Err()
+	}
+	if err != nil {
+		_ = conn.Close()
+		return fmt.Errorf("log out of redis: %w", err)
+	}
+	return nil
 }
 
 // topologySource is a Sentinel or Cluster node that is queried for the topology. It is not safe for concurrent use.

@@ -196,15 +196,15 @@ func (w *fileWatch) readLog() error {
 
 // setBackstop leaves the rewrites to the fileWatch until the file has reached backstopSize.
 func (c *child) setBackstop(ctx context.Context) error {
-	info, err := call(ctx, c.port, "INFO", "memory")
+	info, err := call(ctx, c.dir, "INFO", "memory")
 	if err != nil {
 		return err
 	}
 
 	size := strconv.FormatInt(backstopSize(redisconn.InfoNumber(info, "maxmemory")), 10)
-	if _, err := call(ctx, c.port, "CONFIG", "SET", "auto-aof-rewrite-min-size", size); err != nil {
+	if _, err := call(ctx, c.dir, "CONFIG", "SET", "auto-aof-rewrite-min-size", size); err != nil {
 		return err
 	}
-	_, err = call(ctx, c.port, "CONFIG", "SET", "auto-aof-rewrite-percentage", "100")
+	_, err = call(ctx, c.dir, "CONFIG", "SET", "auto-aof-rewrite-percentage", "100")
 	return err
 }

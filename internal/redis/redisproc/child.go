@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/util/wait"
@@ -27,11 +25,15 @@ func pollPauseSince(began time.Time) time.Duration {
 	return min(pollPause+time.Since(began)/50, 10*pollPause)
 }
 
+// privately is a shell script that becomes the program in its arguments, whose new files only their owner can read.
+const privately = `umask 077 && exec "$0" "$@"`
+
 // errPortTaken marks a start that failed because another process had the port, even if only for a moment.
 var errPortTaken = errors.New("the port is taken")
 
 // child is a running Redis server.
 type child struct {
+	dir      string
 	pid      int
 	port     int
 	adopted  bool
@@ -47,10 +49,18 @@ func spawn(ctx context.Context, binary, dir string, port int, resuming bool, mor
 		return nil, err
 	}
 	defer out.Close()
-	if err := writeState(dir, state{Port: port, Resuming: resuming}); err != nil {
+	password, err := ensurePassword(dir)
+	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(binary, append(arguments(dir, port), more...)...)
+	s := state{Port: port, Resuming: resuming, AwaitsSocket: slices.Contains(more, socketFile)}
+	if err := writeState(dir, s); err != nil {
+		return nil, err
+	}
+
+	// The server reads its password from its input, because every account can see its arguments.
+	cmd := exec.Command("/bin/sh", slices.Concat([]string{"-c", privately, binary}, arguments(dir, port), more, []string{"-"})...)
+	cmd.Stdin = strings.NewReader("requirepass " + strconv.Quote(password) + "\n")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "LC_ALL=C") // From 7.2 on, Redis exits if the locale is not installed.
 	cmd.Stdout, cmd.Stderr = out, out
@@ -59,16 +69,22 @@ func spawn(ctx context.Context, binary, dir string, port int, resuming bool, mor
 	if err := startLocked(ctx, cmd, dir); err != nil {
 		return nil, fmt.Errorf("start %s: %w", binary, err)
 	}
-	c := &child{pid: cmd.Process.Pid, port: port, resuming: resuming, exited: make(chan struct{})}
+	c := &child{dir: dir, pid: cmd.Process.Pid, port: port, resuming: resuming, exited: make(chan struct{})}
 	go func() {
 		_ = cmd.Wait() // the reason is in the server's log
 		close(c.exited)
 	}()
-	if err := writeState(dir, state{Port: port, PID: c.pid, Resuming: resuming}); err != nil {
-		c.terminate(ctx)
-		return nil, err
+
+	s.PID = c.pid
+	err = writeState(dir, s)
+	if err == nil {
+		err = c.await(ctx, dir)
 	}
-	if err := c.await(ctx, dir); err != nil {
+	if err == nil {
+		s.AwaitsSocket = false
+		err = writeState(dir, s)
+	}
+	if err != nil {
 		c.terminate(ctx)
 		return nil, err
 	}
@@ -98,7 +114,7 @@ func arguments(dir string, port int) []string {
 // await returns when the child responds and has loaded its data.
 func (c *child) await(ctx context.Context, dir string) error {
 	for began := time.Now(); ; {
-		pid, _, err := identify(ctx, c.port)
+		pid, _, err := identify(ctx, dir)
 		if err == nil && pid == c.pid {
 			return nil
 		}
@@ -130,11 +146,11 @@ func adopt(ctx context.Context, dir string) (*child, error) {
 		if err != nil {
 			return nil, err
 		}
-		pid, serverDir, err := identify(ctx, s.Port)
+		pid, serverDir, err := identify(ctx, dir)
 		if err == nil && serverDir == dir {
-			c := &child{pid: pid, port: s.Port, adopted: true, resuming: s.Resuming, exited: make(chan struct{})}
+			c := &child{dir: dir, pid: pid, port: s.Port, adopted: true, resuming: s.Resuming, exited: make(chan struct{})}
 			go c.watch(dir)
-			return c, nil
+			return c, c.requirePassword(ctx)
 		}
 		if !wait.Sleep(ctx, pollPause) {
 			return nil, fmt.Errorf("adopt redis: process %d uses %s and does not answer on port %d: stop it: %w",
@@ -142,6 +158,29 @@ func adopt(ctx context.Context, dir string) (*child, error) {
 		}
 	}
 	return nil, nil
+}
+
+// requirePassword locks an adopted server that accepts anyone, and ends the connections that it has accepted so.
+func (c *child) requirePassword(ctx context.Context) error {
+	session, err := connect(ctx, c.dir)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+
+	setting, err := ask(ctx, session, "CONFIG", "GET", "requirepass")
+	if err != nil || setting.Elems[1].Str != "" {
+		return err
+	}
+	password, err := ensurePassword(c.dir)
+	if err != nil {
+		return err
+	}
+	if _, err := ask(ctx, session, "CONFIG", "SET", "requirepass", password); err != nil {
+		return err
+	}
+	_, err = ask(ctx, session, "CLIENT", "KILL", "TYPE", "normal")
+	return err
 }
 
 // watch closes exited when an adopted server exits. Only a parent could wait for it, so this polls its lock.
@@ -185,37 +224,33 @@ func (c *child) hasExited() bool {
 
 const commandTimeout = 2 * time.Second
 
-func connect(port int) (rueidis.Client, error) {
-	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-	return redisconn.NewClient(redisconn.Options{Network: "tcp", Address: address, DialTimeout: commandTimeout},
-		commandTimeout)
-}
-
-// identify returns the process id and directory of the server on a port. It fails while the server is loading its data.
-func identify(ctx context.Context, port int) (pid int, dir string, err error) {
+// identify returns the process id and directory of the server that a directory leads to. It fails while the server is
+// loading its data.
+func identify(ctx context.Context, dir string) (pid int, serverDir string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	client, err := connect(port)
+	session, err := connect(ctx, dir)
 	if err != nil {
 		return 0, "", err
 	}
-	defer client.Close()
-	info, err := client.Do(ctx, client.B().Info().Build()).ToString()
+	defer session.Close()
+
+	info, err := ask(ctx, session, "INFO")
 	if err != nil {
-		return 0, "", fmt.Errorf("ask redis for INFO: %w", err)
+		return 0, "", err
 	}
-	if strings.Contains(info, "\r\nloading:1") {
+	if redisconn.InfoNumber(info.Str, "loading") == 1 {
 		return 0, "", errors.New("redis is loading its data")
 	}
-	pid, err = strconv.Atoi(redisconn.InfoField(info, "process_id"))
+
+	setting, err := ask(ctx, session, "CONFIG", "GET", "dir")
 	if err != nil {
-		return 0, "", fmt.Errorf("read INFO: %w", err)
+		return 0, "", err
 	}
-	config, err := client.Do(ctx, client.B().ConfigGet().Parameter("dir").Build()).AsStrMap()
-	if err != nil {
-		return 0, "", fmt.Errorf("ask redis for its directory: %w", err)
+	if len(setting.Elems) != 2 {
+		return 0, "", errors.New("redis does not name its directory")
 	}
-	return pid, config["dir"], nil
+	return int(redisconn.InfoNumber(info.Str, "process_id")), setting.Elems[1].Str, nil
 }
 
 // openLog opens the server's log for appending, and truncates it if it has grown too large.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -44,7 +45,11 @@ type state struct {
 	PID  int `json:"pid"` // 0 until the server was started
 	// Resuming means that the server was started from a snapshot, and its append-only file may not be on yet.
 	Resuming bool `json:"resuming,omitempty"`
+	// AwaitsSocket means that the server will listen on its Unix socket, and may not have its port yet.
+	AwaitsSocket bool `json:"awaitsSocket,omitempty"`
 }
+
+func (s state) address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.Port)) }
 
 // DefaultDir returns the directory for a child's data, below the user's data directory.
 func DefaultDir(name string) (string, error) {

@@ -3,41 +3,55 @@ package redisproc
 import (
 	"context"
 	"fmt"
-	"net"
-	"strconv"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
 // replyLimit bounds the wait for a reply. A server can be silent for long while it forks or writes a snapshot.
 const replyLimit = time.Minute
 
-// call sends one command to the server on a port, and returns the text of the reply. A refusal is a resp.Error.
-func call(ctx context.Context, port int, command ...string) (string, error) {
-	dialer := net.Dialer{Timeout: commandTimeout}
-	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+// connect opens a session with all rights to the server in a directory.
+func connect(ctx context.Context, dir string) (*redisconn.Session, error) {
+	dialing, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	conn, err := dial(dialing, dir)
 	if err != nil {
-		return "", fmt.Errorf("connect to redis: %w", err)
+		return nil, fmt.Errorf("connect to redis: %w", err)
 	}
-	session := redisconn.NewSession(conn, conn)
-	defer session.Close()
+	return redisconn.NewSession(conn, conn), nil
+}
 
+// ask sends one command. A refusal is a resp.Error.
+func ask(ctx context.Context, session *redisconn.Session, command ...string) (resp.Value, error) {
 	replies, err := session.Call(ctx, replyLimit, command)
 	if err == nil {
 		err = replies[0].Err()
 	}
 	if err != nil {
-		return "", fmt.Errorf("send %s to redis: %w", command[0], err)
+		return resp.Value{}, fmt.Errorf("send %s to redis: %w", command[0], err)
 	}
-	return replies[0].Str, nil
+	return replies[0], nil
+}
+
+// call is ask for the server in a directory. It returns the text of the reply.
+func call(ctx context.Context, dir string, command ...string) (string, error) {
+	session, err := connect(ctx, dir)
+	if err != nil {
+		return "", err
+	}
+	defer session.Close()
+
+	reply, err := ask(ctx, session, command...)
+	return reply.Str, err
 }
 
 // sender is call for one server.
 type sender func(ctx context.Context, command ...string) (reply string, _ error)
 
 func (p *Process) send(ctx context.Context, command ...string) (string, error) {
-	return call(ctx, p.port, command...)
+	return call(ctx, p.dir, command...)
 }
 
 // cpuTime returns what a server has used since its start, without its forks.

@@ -35,8 +35,8 @@ func (s memoryStatus) firstLimit() int64 {
 // tables, and producers are not slowed down.
 func (s memoryStatus) nextLimit() int64 { return max(s.wanted, min(s.limit, s.used+s.used/2)) }
 
-func (p *Process) readMemory(ctx context.Context, port int) (memoryStatus, error) {
-	info, err := call(ctx, port, "INFO")
+func (p *Process) readMemory(ctx context.Context) (memoryStatus, error) {
+	info, err := p.send(ctx, "INFO")
 	if err != nil {
 		return memoryStatus{}, fmt.Errorf("read memory use: %w", err)
 	}
@@ -48,8 +48,8 @@ func (p *Process) readMemory(ctx context.Context, port int) (memoryStatus, error
 	}, nil
 }
 
-func (p *Process) setLimit(ctx context.Context, port int, limit, wanted int64) error {
-	if _, err := call(ctx, port, "CONFIG", "SET", "maxmemory", strconv.FormatInt(limit, 10)); err != nil {
+func (p *Process) setLimit(ctx context.Context, limit, wanted int64) error {
+	if _, err := p.send(ctx, "CONFIG", "SET", "maxmemory", strconv.FormatInt(limit, 10)); err != nil {
 		return fmt.Errorf("set maxmemory: %w", err)
 	}
 
@@ -62,11 +62,11 @@ func (p *Process) setLimit(ctx context.Context, port int, limit, wanted int64) e
 }
 
 // limitMemory sets maxmemory once the server has loaded its data.
-func (p *Process) limitMemory(ctx context.Context, c *child, log *slog.Logger) error {
+func (p *Process) limitMemory(ctx context.Context, log *slog.Logger) error {
 	if p.opt.MaxMemory == nil {
 		return nil
 	}
-	s, err := p.readMemory(ctx, c.port)
+	s, err := p.readMemory(ctx)
 	if err != nil || s.wanted == 0 {
 		return err
 	}
@@ -76,7 +76,7 @@ func (p *Process) limitMemory(ctx context.Context, c *child, log *slog.Logger) e
 		log.Warn("the child Redis holds more data than its memory limit: raising the limit until the data fits",
 			"used", s.used, "limit", s.wanted)
 	}
-	if err := p.setLimit(ctx, c.port, limit, s.wanted); err != nil {
+	if err := p.setLimit(ctx, limit, s.wanted); err != nil {
 		return err
 	}
 	log.Info("limited the memory of the child Redis", "maxmemory", limit)
@@ -97,7 +97,7 @@ func (p *Process) lowerLimit(ctx context.Context) error {
 	if raised == 0 {
 		return nil
 	}
-	s, err := p.readMemory(ctx, p.port)
+	s, err := p.readMemory(ctx)
 	if err != nil {
 		return err
 	}
@@ -106,5 +106,5 @@ func (p *Process) lowerLimit(ctx context.Context) error {
 	if setByOperator || s.receiving || s.nextLimit() == s.limit {
 		return nil
 	}
-	return p.setLimit(ctx, p.port, s.nextLimit(), s.wanted)
+	return p.setLimit(ctx, s.nextLimit(), s.wanted)
 }

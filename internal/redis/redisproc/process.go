@@ -1,6 +1,7 @@
-// Package redisproc runs a Redis server as a child process, on a free loopback port and a Unix socket, with AOF
-// (everysec) in its own data directory. At most one server uses a directory, whichever process is killed and when,
-// because the server itself holds an inherited lock there. The next Start adopts a server that outlived its parent.
+// Package redisproc runs a Redis server as a child process, on a free loopback port and a Unix socket, with a password
+// and an AOF (everysec) in its own data directory. At most one server uses a directory, whichever process is killed and
+// when, because the server itself holds an inherited lock there. The next Start adopts a server that outlived its
+// parent.
 package redisproc
 
 import (
@@ -9,8 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +31,10 @@ type Options struct {
 	// Detached starts the server as a replica of nothing, so that it takes no writes until it is given a role. If it
 	// is detached again before Stop, it keeps its replication id and offset for the next Start.
 	Detached bool
+	// Synced means that acknowledgements wait for Files.Sync, so that a crash does not end the server's timeline.
+	Synced bool
+	// Namespace is korvet.namespace, whose native readers get their logins. With an empty one, nobody does.
+	Namespace string
 	// Room measures the disk. It may be nil, and must be safe for concurrent use.
 	Room func() (_ Room, known bool)
 	// RewriteTurn is the number of members that rewrite their append-only files before this one, if all are due.
@@ -57,9 +60,6 @@ type Process struct {
 	raisedLimit  atomic.Int64                // the maxmemory in force if it exceeds the wanted one, or 0
 	peerRewrites atomic.Pointer[func() bool] // nil until YieldRewritesTo
 
-	openDir *os.File // socket may depend on its descriptor
-	socket  string
-
 	stopBegan atomic.Pointer[time.Time]
 	stopOnce  sync.Once
 	stopping  context.CancelFunc
@@ -80,20 +80,14 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 	}
 	p := &Process{opt: opt, dir: dir, owner: owner, force: make(chan struct{}), done: make(chan struct{})}
 	p.port = opt.Port
-	p.files = newFiles(dir, p.Dial)
-	p.openDir, err = os.Open(dir)
-	if err != nil {
-		_ = owner.Close()
-		return nil, fmt.Errorf("open data directory: %w", err)
-	}
-	p.socket = socketPath(p.openDir)
+	p.files = RunningFiles(dir)
+	makePrivate(dir)
 
 	stopFollowing := p.followStart(ctx)
 	p.first, err = p.launch(ctx, opt.Log)
 	stopFollowing()
 	if err != nil {
 		_ = owner.Close()
-		_ = p.openDir.Close()
 		return nil, err
 	}
 	p.port = p.first.port
@@ -105,7 +99,10 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 }
 
 // Addr is the server's host:port. It stays the same.
-func (p *Process) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(p.port)) }
+func (p *Process) Addr() string { return state{Port: p.port}.address() }
+
+// Dial connects to the server, and logs in with all rights.
+func (p *Process) Dial(ctx context.Context) (net.Conn, error) { return p.files.Dial(ctx) }
 
 // Adopted reports whether Start found the server already running.
 func (p *Process) Adopted() bool { return p.first.adopted }
@@ -151,11 +148,14 @@ func (p *Process) launch(ctx context.Context, routine *slog.Logger) (*child, err
 		return nil, explainReadOnly(err)
 	}
 
-	if err := p.limitMemory(ctx, c, routine); err != nil {
+	if err := p.limitMemory(ctx, routine); err != nil {
 		routine.Error("cannot limit the memory of the child Redis", "error", err)
 	}
 	if err := c.setBackstop(ctx); err != nil {
 		routine.Error("cannot limit the append-only file of the child Redis", "error", err)
+	}
+	if err := p.files.markTimeline(ctx, p.opt.Synced); err != nil {
+		routine.Warn("a crash of the child Redis will be reported as a possible loss", "error", err)
 	}
 	return c, nil
 }

@@ -57,8 +57,9 @@ func startWith(t *testing.T, o Options) *Process {
 
 func do(t *testing.T, p *Process, command ...string) string {
 	t.Helper()
+	password, _ := Password(p.Dir())
 	c, err := rueidis.NewClient(rueidis.ClientOption{
-		InitAddress: []string{p.Addr()}, DisableCache: true, ForceSingleClient: true,
+		InitAddress: []string{p.Addr()}, Password: password, DisableCache: true, ForceSingleClient: true,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -48,14 +48,13 @@ func (p *Process) followStart(ctx context.Context) (stop func()) {
 
 // startActivity describes the step that the start in a directory has reached, or returns "" between two steps.
 func startActivity(ctx context.Context, dir string) string {
-	s, err := readState(dir)
-	if err != nil {
+	if !HasRun(dir) {
 		return ""
 	}
 	if !childAlive(dir) {
 		return "waiting for the check of its append-only file"
 	}
-	info, err := call(ctx, s.Port, "INFO")
+	info, err := call(ctx, dir, "INFO")
 	if err != nil {
 		return ""
 	}

@@ -60,7 +60,7 @@ func aofFingerprint(dir string) (string, error) {
 // stopWithSnapshot stops a member's server so that it can resume. It leaves the server running if that has never
 // replicated, and possibly after an error.
 func (p *Process) stopWithSnapshot(ctx context.Context, c *child) error {
-	info, err := call(ctx, c.port, "INFO")
+	info, err := call(ctx, c.dir, "INFO")
 	if err != nil {
 		return err
 	}
@@ -96,11 +96,11 @@ func (p *Process) stopWithSnapshot(ctx context.Context, c *child) error {
 // so killing it during the snapshot loses nothing.
 func (c *child) saveAndExit(ctx context.Context) error {
 	for {
-		before, err := call(ctx, c.port, "INFO")
+		before, err := call(ctx, c.dir, "INFO")
 		if err != nil {
 			return err
 		}
-		_, err = call(ctx, c.port, "SHUTDOWN", "SAVE")
+		_, err = call(ctx, c.dir, "SHUTDOWN", "SAVE")
 		if _, refused := errors.AsType[resp.Error](err); !refused {
 			break
 		}
@@ -153,7 +153,7 @@ func (p *Process) finishResume(ctx context.Context, c *child) error {
 
 // enableAOF returns once the server has written a new append-only file. Redis keeps the old one until then.
 func (c *child) enableAOF(ctx context.Context) error {
-	info, err := call(ctx, c.port, "INFO")
+	info, err := call(ctx, c.dir, "INFO")
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (c *child) enableAOF(ctx context.Context) error {
 		return errors.New("redis has loaded no data")
 	}
 
-	if _, err := call(ctx, c.port, "CONFIG", "SET", "appendonly", "yes"); err != nil {
+	if _, err := call(ctx, c.dir, "CONFIG", "SET", "appendonly", "yes"); err != nil {
 		return err
 	}
 	return c.awaitRewrite(ctx)
@@ -170,7 +170,7 @@ func (c *child) enableAOF(ctx context.Context) error {
 // awaitRewrite returns once the running or scheduled rewrite has ended.
 func (c *child) awaitRewrite(ctx context.Context) error {
 	for began := time.Now(); wait.Sleep(ctx, pollPauseSince(began)); {
-		info, err := call(ctx, c.port, "INFO")
+		info, err := call(ctx, c.dir, "INFO")
 		if err != nil {
 			return err
 		}

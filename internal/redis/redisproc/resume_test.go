@@ -25,6 +25,8 @@ func detach(t *testing.T, p *Process) { do(t, p, "REPLICAOF", "127.0.0.1", "0") 
 
 // follow returns once a server has all data of a primary.
 func follow(t *testing.T, p, primary *Process) {
+	password, _ := Password(primary.dir)
+	do(t, p, "CONFIG", "SET", "masterauth", password)
 	do(t, p, "REPLICAOF", "127.0.0.1", strconv.Itoa(primary.port))
 	eventually(t, "the link", func() bool { return strings.Contains(do(t, p, "INFO"), "master_link_status:up") })
 
@@ -166,7 +168,7 @@ func (m stoppedMember) load() *child {
 }
 
 func (m stoppedMember) send(c *child, command ...string) {
-	_, err := call(m.Context(), c.port, command...)
+	_, err := call(m.Context(), c.dir, command...)
 	must(m.T, err)
 }
 

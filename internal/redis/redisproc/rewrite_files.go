@@ -18,7 +18,8 @@ func RewriteFiles(ctx context.Context, o Options) (copies []string, _ error) {
 	if !running {
 		return nil, errors.New("it is not running")
 	}
-	server, err := redisconn.DialServer(ctx, redisconn.Options{Network: "tcp", Address: address, DialTimeout: replyLimit})
+	options := redisconn.Options{Address: address, DialChild: RunningFiles(o.Dir).Dial, DialTimeout: replyLimit}
+	server, err := redisconn.DialServer(ctx, options)
 	if err != nil {
 		return nil, err
 	}

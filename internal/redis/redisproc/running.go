@@ -1,10 +1,8 @@
 package redisproc
 
 import (
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 
 	"golang.org/x/sys/unix"
 
@@ -17,7 +15,7 @@ func RunningAddr(dir string) (addr string, ok bool) {
 	if err != nil {
 		return "", false
 	}
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.Port)), childAlive(dir)
+	return s.address(), childAlive(dir)
 }
 
 // WasUsed reports whether a korvet has ever used a data directory.

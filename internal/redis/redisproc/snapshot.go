@@ -79,7 +79,9 @@ func (s *Snapshot) openSettled(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := RunningFiles(dir).awaitFlush(ctx); err != nil {
+	files := RunningFiles(dir)
+	defer files.disconnect()
+	if err := files.flush(ctx); err != nil {
 		return err
 	}
 
@@ -97,11 +99,7 @@ func (s *Snapshot) openSettled(ctx context.Context, dir string) error {
 }
 
 func settledStatus(ctx context.Context, dir string) (aofStatus, error) {
-	server, err := readState(dir)
-	if err != nil {
-		return aofStatus{}, err
-	}
-	info, err := call(ctx, server.Port, "INFO", "persistence")
+	info, err := call(ctx, dir, "INFO", "persistence")
 	if err != nil {
 		return aofStatus{}, err
 	}

@@ -7,20 +7,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // connectsBySocket connects as a broker does, and reports whether that used the socket.
 func connectsBySocket(t *testing.T, p *Process) bool {
 	t.Helper()
-	o := redisconn.Options{Network: "tcp", Address: p.Addr(), Socket: p.Socket(), DialTimeout: time.Minute}
-	c, err := redisconn.NewClient(o, time.Minute)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := clientOf(t, p)
 	info, err := c.Do(t.Context(), c.B().ClientInfo().Build()).ToString()
 	if err != nil {
 		t.Fatal(err)

@@ -40,11 +40,11 @@ func (o *outage) fail(now time.Time) (pause time.Duration, logged bool) {
 func (p *Process) supervise(ctx context.Context, c *child) {
 	defer close(p.done)
 	defer p.owner.Close()
-	defer p.openDir.Close()
 
 	var watching sync.WaitGroup
 	watching.Go(func() { p.watchFiles(ctx) })
 	watching.Go(func() { p.watchMemory(ctx) })
+	watching.Go(func() { p.watchReaders(ctx) })
 	go p.writeBack(ctx) // not awaited, since a stalled disk can block it
 	c = p.keepRunning(ctx, c)
 	watching.Wait() // The watch would take the last snapshot for a received copy.

@@ -9,36 +9,47 @@ import (
 	"os"
 	"sync/atomic"
 	"time"
-
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
-	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
-// flushPoll is the interval for polling a server that holds commands back from its append-only file.
-const flushPoll = 2 * time.Millisecond
+// replacementPause is the least time between two requests to rewrite a file that the disk has failed to store.
+const replacementPause = 5 * time.Second
 
-// Files are the files of a running server. They implement redisconn.Managed for any process on its machine.
+var errRestarted = errors.New("the server has restarted")
+
+// Files are the files of a running server. They implement redisconn.Managed and redisconn.Disk for any process on its
+// machine.
 type Files struct {
 	dir      string
 	dial     func(context.Context) (net.Conn, error)
 	syncFile func(path string) error
 
-	turn   chan struct{} // a lock, which is held during a sync
-	begun  atomic.Int64  // the number of the latest sync
-	synced int64         // the number of the latest one that succeeded; guarded by turn
+	begun atomic.Int64  // the number of the latest sync
+	turn  chan struct{} // a lock, which is held during a sync and guards the fields below
+
+	server      *syncSession // nil while it is not connected
+	synced      int64        // the number of the latest sync that succeeded
+	syncedRun   string       // the run id of its server
+	files       map[string]syncedFile
+	replacingAt time.Time // of the last request to rewrite a failed file
 }
 
-// RunningFiles returns the files of the server that another process runs in a data directory.
+// syncedFile is a part of the append-only file as it was before its last sync.
+type syncedFile struct {
+	os.FileInfo
+	failure error
+}
+
+// RunningFiles returns the files of the server that any process runs in a data directory.
 func RunningFiles(dir string) *Files {
-	return newFiles(dir, func(ctx context.Context) (net.Conn, error) {
-		address, _ := RunningAddr(dir) // Without a server, the connection fails.
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
-	})
+	return newFiles(dir, func(ctx context.Context) (net.Conn, error) { return dial(ctx, dir) })
 }
 
 func newFiles(dir string, dial func(context.Context) (net.Conn, error)) *Files {
 	return &Files{dir: dir, dial: dial, syncFile: syncFile, turn: make(chan struct{}, 1)}
 }
+
+// Dial connects to the server, and logs in with all rights.
+func (f *Files) Dial(ctx context.Context) (net.Conn, error) { return f.dial(ctx) }
 
 // Sync returns once every write that the server has accepted before the call is on disk. Concurrent calls share the
 // work.
@@ -46,29 +57,49 @@ func newFiles(dir string, dial func(context.Context) (net.Conn, error)) *Files {
 // It syncs the append-only file itself. WAITAOF needs Redis 7.2 and waits for the next second, and with appendfsync
 // always, Redis blocks all clients and exits on a full disk.
 func (f *Files) Sync(ctx context.Context) error {
+	_, err := f.sync(ctx)
+	return err
+}
+
+// SyncRun is Sync for the server with a run id. It fails if that server has exited, since its last writes may never
+// have reached the file.
+func (f *Files) SyncRun(ctx context.Context, runID string) error {
+	syncedRun, err := f.sync(ctx)
+	if err == nil && syncedRun != runID {
+		return errRestarted
+	}
+	return err
+}
+
+func (f *Files) sync(ctx context.Context) (runID string, _ error) {
 	tooEarly := f.begun.Load()
 	select {
 	case f.turn <- struct{}{}:
 	case <-ctx.Done():
-		return fmt.Errorf("wait for an earlier sync of the append-only file: %w", ctx.Err())
+		return "", fmt.Errorf("wait for an earlier sync of the append-only file: %w", ctx.Err())
 	}
 
-	result := make(chan error, 1)
+	type result struct {
+		runID string
+		err   error
+	}
+	results := make(chan result, 1)
 	go func() { // A stalled disk can block it for longer than ctx lasts.
 		defer func() { <-f.turn }()
-		result <- f.syncAfter(ctx, tooEarly)
+		err := f.syncAfter(ctx, tooEarly)
+		results <- result{f.syncedRun, err}
 	}()
 
-	var err error
+	var r result
 	select {
-	case err = <-result:
+	case r = <-results:
 	case <-ctx.Done():
-		err = ctx.Err()
+		r.err = ctx.Err()
 	}
-	if err != nil {
-		return fmt.Errorf("sync the append-only file: %w", err)
+	if r.err != nil {
+		return "", fmt.Errorf("sync the append-only file: %w", r.err)
 	}
-	return nil
+	return r.runID, nil
 }
 
 // syncAfter syncs, unless a sync with a number above tooEarly has succeeded.
@@ -78,59 +109,94 @@ func (f *Files) syncAfter(ctx context.Context, tooEarly int64) error {
 	}
 
 	number := f.begun.Add(1)
-	if err := f.awaitFlush(ctx); err != nil {
+	if err := f.flush(ctx); err != nil {
 		return err
 	}
+	if err := f.syncParts(ctx); err != nil {
+		return err
+	}
+
+	f.synced = number
+	f.syncedRun = f.server.runID
+	return nil
+}
+
+// flush calls syncSession.flush. If an idle connection has ended, it tries again with a new one.
+func (f *Files) flush(ctx context.Context) (err error) {
+	if f.server != nil && f.server.flush(ctx) == nil {
+		return nil
+	}
+
+	f.disconnect()
+	f.server, err = openSyncSession(ctx, f.dial)
+	if err != nil {
+		return err
+	}
+	return f.server.flush(ctx)
+}
+
+func (f *Files) disconnect() {
+	if f.server != nil {
+		f.server.Close()
+		f.server = nil
+	}
+}
+
+// syncParts syncs the parts of the append-only file that have changed since their last sync.
+func (f *Files) syncParts(ctx context.Context) error {
 	paths, err := commandFiles(f.dir)
 	if err != nil {
 		return err
 	}
 
-	// Redis 6.2 does not sync the directory after a rewrite has renamed its file. A file that is gone by now was
-	// replaced by a rewrite, whose result Redis has synced.
-	for _, path := range append(paths, f.dir) {
-		err := f.syncFile(path)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+	files := make(map[string]syncedFile, len(paths))
+	var failure error
+	for _, path := range paths {
+		file, err := f.syncPart(path)
+		if errors.Is(err, fs.ErrNotExist) { // A rewrite has replaced it, and Redis has synced the result.
+			continue
 		}
-	}
-	f.synced = number
-	return nil
-}
-
-// awaitFlush returns once the server has passed its commands so far to the kernel. While its own sync runs, it
-// acknowledges commands and keeps them in a buffer, for up to two seconds.
-func (f *Files) awaitFlush(ctx context.Context) error {
-	conn, err := f.dial(ctx)
-	if err != nil {
-		return err
-	}
-	session := redisconn.NewSession(conn, conn)
-	defer session.Close()
-
-	baseSize, wantedSize := int64(-1), int64(0)
-	for {
-		replies, err := session.Call(ctx, replyLimit, []string{"INFO", "persistence"})
 		if err != nil {
 			return err
 		}
-		status := parseAOFStatus(replies[0].Str)
-		if !status.writing {
-			return errors.New("the server does not write it")
-		}
+		files[path] = file
+		failure = errors.Join(failure, file.failure)
+	}
+	f.files = files
 
-		// Under load the buffer is rarely empty, so this watches the file grow. A rewrite resets its size.
-		if status.baseSize != baseSize {
-			baseSize = status.baseSize
-			wantedSize = status.size + status.buffered
-		}
-		if status.buffered == 0 || status.size >= wantedSize {
-			return nil
-		}
-		if !wait.Sleep(ctx, flushPoll) {
-			return ctx.Err()
+	if failure != nil && time.Since(f.replacingAt) >= replacementPause {
+		f.replacingAt = time.Now()
+		_, _ = ask(ctx, f.server.Session, "BGREWRITEAOF") // Until one succeeds, every sync fails.
+	}
+	return failure
+}
+
+// syncPart syncs one part, and returns its new state.
+//
+// A failure lasts until a rewrite replaces the file. The kernel drops the pages that it could not write, so a later
+// sync would succeed although the file has a gap.
+func (f *Files) syncPart(path string) (syncedFile, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return syncedFile{}, err
+	}
+	last, known := f.files[path]
+	known = known && os.SameFile(last.FileInfo, info)
+	unchanged := known && last.Size() == info.Size() && last.ModTime().Equal(info.ModTime())
+	if unchanged || (known && last.failure != nil) {
+		return last, nil
+	}
+
+	if !known { // Redis 6.2 does not sync the directory after a rewrite has renamed its file.
+		if err := f.syncFile(f.dir); err != nil {
+			return syncedFile{}, err
 		}
 	}
+	err = f.syncFile(path)
+	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "open" {
+		return syncedFile{}, err
+	}
+	return syncedFile{FileInfo: info, failure: err}, nil
 }
 
 // syncFile syncs a file or directory, including what other processes have written to it.

@@ -16,6 +16,9 @@ type Dependencies struct {
 	Topics   Topics   // UniformTopics by default, tiered if there is a remote tier
 	Cluster  Cluster  // Standalone by default
 	Observer Observer // NopObserver by default
+	// NotRewound reports whether the Redis with a stream is known to have all that the remote tier has. It may block. By
+	// default it is always true.
+	NotRewound func(stream string) bool
 
 	// Each of these is nil if the installation lacks it.
 	Replicas     Replicator
@@ -130,6 +133,9 @@ func (d Dependencies) withDefaults() Dependencies {
 	}
 	if d.Observer == nil {
 		d.Observer = NopObserver{}
+	}
+	if d.NotRewound == nil {
+		d.NotRewound = func(string) bool { return true }
 	}
 	if d.L0 == nil {
 		d.L0 = noL0{}

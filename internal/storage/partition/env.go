@@ -105,6 +105,7 @@ type env struct {
 	localStore   LocalStore
 	replicas     Replicator
 	remote       Remote // nil without a remote tier
+	notRewound   func(stream string) bool
 	l0           L0
 	topics       Topics
 	cluster      Cluster

@@ -217,7 +217,7 @@ func (l *leadership) awaitRemote(err error, now time.Duration) {
 	if !l.logLost {
 		cause := "redis lost the log or its end"
 		if errors.Is(err, errTableUnchecked) {
-			cause = "the partition is compacted in its table"
+			cause = "redis may lack records that the table has"
 		}
 		outcome := "the remote tier does not respond: the partition is unavailable until it does"
 		if errors.Is(err, ErrRemote) {

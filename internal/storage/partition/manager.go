@@ -49,6 +49,7 @@ func NewManager(s Settings, d Dependencies) *Manager {
 		Settings:     s,
 		localStore:   d.LocalStore,
 		replicas:     d.Replicas,
+		notRewound:   d.NotRewound,
 		remote:       d.Remote,
 		l0:           d.L0,
 		topics:       d.Topics,

@@ -25,9 +25,9 @@ const (
 // errReplaced means that the token was replaced before its state was loaded.
 var errReplaced = errors.New("another fence replaced this one")
 
-// errTableUnchecked means that a compacted partition waits for the remote tier. If Redis has lost records, their
-// offsets must not be reused, because the rows that they superseded are gone.
-var errTableUnchecked = errors.New("the log cannot be compared with its compacted table")
+// errTableUnchecked means that a partition waits for the remote tier, because Redis may have lost records whose offsets
+// must not be reused.
+var errTableUnchecked = errors.New("the log cannot be compared with its table")
 
 // takeover is the I/O of one fence: connect, ask the remote tier if Redis may have lost records, fence, and load the
 // stored state. The steps run one after the other, without the partition's lock, and end in onFenced or onFenceFailed.
@@ -82,7 +82,7 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 
 // askRemoteAndFence reads the remote tier's end offset and then fences. If Redis lost records that the remote tier has,
 // the log must continue after them, or their offsets would be reused. Without a response the log continues at Redis's
-// end offset, unless the loss is certain or the table is compacted.
+// end offset only if mayTrustRedis, and if the fence finds no loss.
 func (t *takeover) askRemoteAndFence() {
 	wait := t.env.RemoteEndWait
 	if t.partition.status().logLost {
@@ -91,7 +91,7 @@ func (t *takeover) askRemoteAndFence() {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	held, err := t.env.remote.Describe(ctx, t.ref)
 	cancel()
-	if err != nil && t.request.Tiered && t.env.topics.Compacted(t.ref) {
+	if err != nil && t.request.Tiered && !t.mayTrustRedis() {
 		t.partition.onFenceFailed(fmt.Errorf("%w: %w: %w", ErrRemoteUnavailable, errTableUnchecked, err))
 		return
 	}
@@ -105,6 +105,17 @@ func (t *takeover) askRemoteAndFence() {
 		t.request.NewEpoch = true // an epoch that the remote tier knows must not be reused for other records
 	}
 	t.fence()
+}
+
+// mayTrustRedis reports whether a loss can be ruled out without the remote tier. A process that has led the partition
+// knows where its log ended, and the fence compares that. A compacted table always waits: the rows that lost records
+// have superseded are gone, so it could not be cut back.
+func (t *takeover) mayTrustRedis() bool {
+	if t.env.topics.Compacted(t.ref) {
+		return false
+	}
+	knowsEnd := t.partition.status().server != redisio.Identity{}
+	return knowsEnd || t.env.notRewound(t.keys.Stream)
 }
 
 // checkFilesAndFence fences a log that is shorter than its table, which makes Redis drop its records. If a file copy has
@@ -179,8 +190,7 @@ func (t *takeover) onReply(f redisstream.FenceResult, err error) {
 // accept records a successful fence, and loads the stored state unless the one in memory is still valid.
 func (t *takeover) accept(f redisstream.FenceResult) {
 	if t.remoteErr != nil {
-		t.logger.Warn("cannot check the remote tier for records that Redis may have lost: "+
-			"the log continues at Redis's end offset", "err", t.remoteErr)
+		t.logger.Warn("the remote tier does not respond: the log continues at Redis's end offset", "err", t.remoteErr)
 	}
 	t.env.usedEpochs.add(f.Epoch)
 

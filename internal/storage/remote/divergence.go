@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/salvage"
@@ -63,11 +65,30 @@ type loadedState struct {
 
 // Describe implements partition.Remote. Concurrent callers share a read of the table that began after they called.
 func (r *Reader) Describe(ctx context.Context, ref partition.Ref) (*redisstream.RemoteLog, error) {
-	if _, ok := r.tier.Registry.TableOf(ref.ID); !ok {
+	s, err := r.currentState(ctx, ref.ID)
+	if s == nil {
+		return nil, err
+	}
+	p := ref.Partition
+	return &redisstream.RemoteLog{Start: s.Starts[p], End: s.Ends[p], Epochs: s.Epochs[p]}, nil
+}
+
+// Ends returns the offset after each partition's last record in a topic's table. The caller must not change the result.
+func (r *Reader) Ends(ctx context.Context, topic uuid.UUID) (map[int32]int64, error) {
+	s, err := r.currentState(ctx, topic)
+	if s == nil {
+		return nil, err
+	}
+	return s.Ends, nil
+}
+
+// currentState returns a state of a topic's table that was read after the call began, or nil if it has no table.
+func (r *Reader) currentState(ctx context.Context, topic uuid.UUID) (*tables.State, error) {
+	if _, ok := r.tier.Registry.TableOf(topic); !ok {
 		return nil, nil
 	}
 	calledAt := r.now()
-	x, err := r.index(ref.ID)
+	x, err := r.index(topic)
 	if err != nil {
 		return nil, err
 	}
@@ -87,8 +108,7 @@ func (r *Reader) Describe(ctx context.Context, ref partition.Ref) (*redisstream.
 	if s == nil || s.Deleting() {
 		return nil, nil
 	}
-	p := ref.Partition
-	return &redisstream.RemoteLog{Start: s.Starts[p], End: s.Ends[p], Epochs: s.Epochs[p]}, nil
+	return s, nil
 }
 
 // CheckFiles implements partition.Remote.

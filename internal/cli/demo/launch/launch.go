@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -153,12 +152,12 @@ func (o *Options) stream(ctx context.Context, e *process.Env, broker *app.Broker
 		return err
 	}
 	defer memory.Close()
-	_, redisPort, err := net.SplitHostPort(broker.RedisAddr())
-	if err != nil {
-		redisPort = broker.RedisAddr() // a socket's path
+	redisCLI := os.Args[0] + " redis cli"
+	if o.RedisURI != "" {
+		redisCLI = "redis-cli -u redis://" + broker.RedisAddr()
 	}
 	endpoints := demo.Endpoints{Kafka: broker.KafkaAddr(), HTTP: broker.HTTPAddr(), Redis: broker.RedisAddr(),
-		RedisPort: redisPort, Namespace: c.Namespace, Program: os.Args[0], Postgres: broker.PostgresURL()}
+		RedisCLI: redisCLI, Namespace: c.Namespace, Program: os.Args[0], Postgres: broker.PostgresURL()}
 	if broker.HasTier() {
 		endpoints.Catalog = "http://" + endpoints.HTTP + "/iceberg"
 	}

@@ -25,8 +25,8 @@ const holdingAttempts = 2
 type state int
 
 const (
-	// awaitingStore holds everything back, but only for Dependencies.Wait. Otherwise a failover during an outage of
-	// the store would stop all topics until the store returns.
+	// awaitingStore holds everything back, but only for Dependencies.Wait once the watcher is trusted. Otherwise a
+	// failover during an outage of the store would stop all topics until the store returns.
 	awaitingStore state = iota
 	// retrying holds everything back beyond that limit. The store is up, so the next attempt is worth waiting for.
 	retrying

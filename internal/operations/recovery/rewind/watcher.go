@@ -7,8 +7,8 @@
 // has the states of a round. See docs/adr/redis-loss.md.
 //
 // The hold is limited, so that a failing store does not stop the cluster. It ends if the store is silent for
-// Dependencies.Wait, or after two failed attempts. Only the topics that are known to be outdated wait any longer, and a
-// process that starts while the store is down knows of none.
+// Dependencies.Wait, or after two failed attempts. Only the topics that are known to be outdated wait any longer. A
+// process that starts while the store is down knows of none, so it waits for the store unless Redis has a Proof.
 //
 // Deadlines and pauses all come from package time, so testing/synctest replaces them with one clock in tests.
 package rewind
@@ -47,6 +47,8 @@ type Dependencies struct {
 	Servers func() Servers
 	// Ping makes Servers current.
 	Ping func(ctx context.Context) error
+	// Proven is Proof.Holds.
+	Proven func(ctx context.Context) bool
 	// CatchUp and RemoveDeletedLogs are those of recovery.CatchUp.
 	CatchUp           func(ctx context.Context, answered func()) (recovery.Outcome, error)
 	RemoveDeletedLogs func(ctx context.Context) error
@@ -69,7 +71,10 @@ type Watcher struct {
 	round    *round
 	activity activity
 	caughtUp string // Servers.Metadata of the last server that has caught up with the store
-	before   cache  // as last seen on a server that had been compared, or else at the start
+	// trusted means that the process has used a server that was compared or proven, so that its memory can reveal a
+	// rewind.
+	trusted bool
+	before  cache // as last seen on a server that had been compared, or else at the start
 }
 
 // activity is what Run is doing. It is not part of a round's state, because an attempt can outlast its round.
@@ -129,7 +134,7 @@ func (w *Watcher) holdsAllLocked(r *round) bool {
 	case r.state == awaitingStore:
 		// The time limit is meant for a store that is down. Once the store has answered, an attempt may be writing to
 		// Redis, even if it began in an earlier round, and callers must not act on half of what it restores.
-		return w.activity == restoring || time.Since(r.waitingSince) < w.d.Wait
+		return w.activity == restoring || !w.trusted || time.Since(r.waitingSince) < w.d.Wait
 	default:
 		return r.state == retrying
 	}
@@ -199,6 +204,23 @@ func (w *Watcher) Compared() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.currentLocked().found.Compared
+}
+
+// Trusted is false until Redis has been compared with the store, or is proven to hold all that the store knows.
+func (w *Watcher) Trusted() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.trusted
+}
+
+// settledRound returns the current round if it is settled, or else nil.
+func (w *Watcher) settledRound() *round {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r := w.currentLocked(); r.state == settled {
+		return r
+	}
+	return nil
 }
 
 // Unchecked returns an error until the round is released, even after Dependencies.Wait has passed. The backup waits for
@@ -327,8 +349,11 @@ func (w *Watcher) attempt(ctx context.Context, r *round) bool {
 	// An idle connection may not have noticed a failover. Without the ping, the attempt could compare the new server,
 	// and credit the result to the former one.
 	err := w.d.Ping(ctx)
+	proven := err == nil && !w.Trusted() && w.d.Proven(ctx)
+
 	w.mu.Lock()
 	overtaken := w.currentLocked() != r
+	w.trusted = w.trusted || (proven && !overtaken)
 	sameMetadata := w.caughtUp == r.servers.Metadata
 	w.mu.Unlock()
 	if overtaken {
@@ -371,6 +396,7 @@ func (w *Watcher) record(r *round, outcome recovery.Outcome, err error) {
 	answered := w.activity == restoring
 	w.activity = watching
 	r.record(outcome, answered, err)
+	w.trusted = w.trusted || r.found.Compared
 
 	// A later round has spent its wait on this attempt. Without a new wait, it could stop holding everything back
 	// before it has even asked the store.

@@ -52,8 +52,8 @@ func inBubble(t *testing.T, test func(*rig)) {
 		succeed := func(context.Context) error { return nil }
 		r.Watcher = New(Dependencies{
 			Servers: locked(r, &r.servers), Topics: locked(r, &r.topics), Tables: locked(r, &r.tables),
-			ConfirmedTopics: locked(r, &r.topics),
-			Ping:            succeed, RemoveDeletedLogs: succeed, CatchUp: r.catchUp, Wait: patience, Log: slog.New(slog.DiscardHandler),
+			ConfirmedTopics: locked(r, &r.topics), Proven: func(context.Context) bool { return false },
+			Ping: succeed, RemoveDeletedLogs: succeed, CatchUp: r.catchUp, Wait: patience, Log: slog.New(slog.DiscardHandler),
 		})
 		r.expect("before the first comparison", true, true)
 		go r.Watcher.Run(t.Context())
@@ -170,4 +170,27 @@ func TestAFailoverOfMessagesAloneNeedsNoStore(t *testing.T) {
 		time.Sleep(2 * pollInterval)
 		r.expect("after the failover", false, false)
 	})
+}
+
+func TestAStartingProcessWaitsForTheStoreUnlessRedisIsProven(t *testing.T) {
+	for _, proven := range []bool{false, true} {
+		inBubble(t, func(r *rig) {
+			d := r.d
+			d.Proven = func(context.Context) bool { return proven }
+			r.change(func() { r.storeDown = true })
+			starting := New(d)
+			go starting.Run(r.Context())
+
+			time.Sleep(time.Hour)
+			if starting.Held("plain") == proven || starting.Held("tiered") == proven {
+				r.Errorf("proven=%v: the topics are held: %v", proven, starting.Held("tiered"))
+			}
+
+			r.change(func() { r.storeDown = false })
+			time.Sleep(2 * retryPause)
+			if starting.Holding() {
+				r.Errorf("proven=%v: it goes on holding although the store is back", proven)
+			}
+		})
+	}
 }

@@ -135,9 +135,9 @@ func remoteSettings() []setting {
 				"unless the delete went through this broker's catalog."},
 		{name: group + "failover-max-wait", def: "2s",
 			field: func(c *Config) any { return &of(c).EndWait }, check: between(0, 60_000),
-			doc: "How long a broker waits for a table's end offsets after a Redis failover before it continues from " +
-				"Redis's end. If records are known to be lost, it keeps trying, and this limits each attempt (2 s " +
-				"at least). See [recovery](recovery.md#when-redis-loses-the-end-of-a-log)."},
+			doc: "How long a broker waits for the store after a start or a Redis failover, if it knows that Redis has " +
+				"lost nothing. Otherwise it keeps trying, and this limits each attempt (2 s at least). " +
+				"See [recovery](recovery.md#when-redis-loses-the-end-of-a-log)."},
 		{name: group + "iceberg.metadata-cache-bytes", def: "32MB",
 			field: func(c *Config) any { return &of(c).Metadata }, check: atLeast(0),
 			doc: "Total file size of cached table metadata, which takes several times as much memory. " +

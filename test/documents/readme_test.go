@@ -25,7 +25,7 @@ func TestReadmeRecordReachesTheConsole(t *testing.T) {
 	checkOutputs(t, run, []typed{
 		{commands, "\nhello\n"},
 		{"curl -fs " + origin + path, "greetings"},
-		{regexp.MustCompile("(?m)^redis-cli .*").FindString(read(t, readme)), "hello"},
+		{regexp.MustCompile("(?m)^bin/korvet redis cli .*").FindString(read(t, readme)), "hello"},
 		{"curl -fs " + origin + "/api/v1" + path, `"value":"hello"`},
 	})
 }

@@ -70,6 +70,7 @@ func runner(t *testing.T, b *harness.Broker) func(script string) (string, error)
 	}
 	korvet := korvetAt(t, b)
 	tables := " --korvet.redis.uri=redis://" + b.RedisAddr
+	redisCLI := "redis-cli -e -p " + redisPort
 	return func(script string) (string, error) {
 		script = strings.NewReplacer(
 			"korvet tables list", korvet+" tables list"+tables, "korvet tables describe", korvet+" tables describe"+tables,
@@ -77,8 +78,8 @@ func runner(t *testing.T, b *harness.Broker) func(script string) (string, error)
 			"korvet tables rewrite", korvet+" tables rewrite"+tables, "korvet cluster info", korvet+" cluster info"+tables,
 			"korvet doctor", korvet+" doctor"+tables+" --korvet.http.port=0 --bootstrap-server "+b.Addr,
 			"korvet backup create", korvet+" backup create"+tables, "korvet topics stats", korvet+" topics stats"+tables,
-			"korvet ", korvet+" ",
-			"redis://localhost:6379", "redis://"+b.RedisAddr, "localhost:9092", b.Addr, "localhost:8080", b.HTTPAddr, "redis-cli", "redis-cli -e -p "+redisPort,
+			"korvet redis cli", redisCLI, "korvet ", korvet+" ",
+			"redis://localhost:6379", "redis://"+b.RedisAddr, "localhost:9092", b.Addr, "localhost:8080", b.HTTPAddr, "redis-cli", redisCLI,
 		).Replace(strings.ReplaceAll(script, "bin/korvet ", "korvet "))
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -55,8 +56,9 @@ func (f *Files) writeTimeline(name, evidence string) error {
 func (f *Files) openTimeline() error {
 	name, evidence := f.readTimeline()
 	fingerprint, err := aofFingerprint(f.dir)
-	whole := err == nil && (evidence == f.evidence(fingerprint) || evidence == f.evidence(syncedMark))
-	if !whole {
+	// Format 8 has the bare fingerprint. Its open transactions must be able to commit after the upgrade.
+	valid := []string{f.evidence(fingerprint), f.evidence(syncedMark), fingerprint}
+	if err != nil || !slices.Contains(valid, evidence) {
 		name = rand.Text()
 	}
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"math/bits"
 	"slices"
 	"sync"
 
@@ -80,23 +79,8 @@ func repairLZ4(src []byte) []byte {
 		return src
 	}
 	src = bytes.Clone(src)
-	src[size-1] = byte(shortXXH32(src[lz4DescriptorAt:size-1]) >> 8)
+	src[size-1] = byte(compress.XXH32(src[lz4DescriptorAt:size-1]) >> 8)
 	return src
-}
-
-// shortXXH32 is XXH32 with seed 0 of fewer than 16 bytes, such as a frame's descriptor.
-func shortXXH32(b []byte) uint32 {
-	const prime1, prime2, prime3, prime4, prime5 = 2654435761, 2246822519, 3266489917, 668265263, 374761393
-	h := prime5 + uint32(len(b))
-	for ; len(b) >= 4; b = b[4:] {
-		h = bits.RotateLeft32(h+binary.LittleEndian.Uint32(b)*prime3, 17) * prime4
-	}
-	for _, c := range b {
-		h = bits.RotateLeft32(h+uint32(c)*prime5, 11) * prime1
-	}
-	h = (h ^ h>>15) * prime2
-	h = (h ^ h>>13) * prime3
-	return h ^ h>>16
 }
 
 var (

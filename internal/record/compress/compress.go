@@ -65,7 +65,7 @@ func (c Codec) Append(dst, value []byte, d *Dictionary) []byte {
 	case LZ4:
 		return appendLZ4(dst, value)
 	case Zstd:
-		return appendZstd(dst, value, d)
+		return appendCheckedZstd(dst, value, d)
 	}
 	return append(dst, value...)
 }

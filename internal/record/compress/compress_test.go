@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/pierrec/lz4/v4"
 )
 
 var codecs = []Codec{None, Gzip, Snappy, LZ4, Zstd}
@@ -81,7 +83,7 @@ func TestAnEmptyValueIsAnEmptyFrame(t *testing.T) {
 }
 
 func TestIncompressibleValueGrowsByAFewBytes(t *testing.T) {
-	maxOverhead := map[Codec]int{None: 0, Gzip: 25, Snappy: 18, LZ4: 15, Zstd: 12}
+	maxOverhead := map[Codec]int{None: 0, Gzip: 25, Snappy: 18, LZ4: 19, Zstd: 16}
 	d := dictionary(t, 200)
 	for _, c := range codecs {
 		for _, n := range []int{16, 300, 4000, 60_000} {
@@ -94,7 +96,7 @@ func TestIncompressibleValueGrowsByAFewBytes(t *testing.T) {
 	}
 }
 
-func TestZstdFrameHasSizeAndDictionaryIDButNoChecksum(t *testing.T) {
+func TestZstdFrameHasSizeDictionaryIDAndChecksum(t *testing.T) {
 	for _, d := range []*Dictionary{nil, dictionary(t, 3), dictionary(t, 300)} {
 		for _, v := range values()[1:] {
 			var h zstd.Header
@@ -105,7 +107,7 @@ func TestZstdFrameHasSizeAndDictionaryIDButNoChecksum(t *testing.T) {
 			if d != nil {
 				want = d.ID()
 			}
-			if h.DictionaryID != want || !h.HasFCS || h.FrameContentSize != uint64(len(v)) || h.HasCheckSum {
+			if h.DictionaryID != want || !h.HasFCS || h.FrameContentSize != uint64(len(v)) || !h.HasCheckSum {
 				t.Errorf("%d bytes: %+v", len(v), h)
 			}
 			if len(v) <= zstdWindow && !h.SingleSegment {
@@ -235,5 +237,46 @@ func TestCodecsHaveTheNamesOfTheSetting(t *testing.T) {
 	}
 	if _, err := Parse("brotli"); err == nil {
 		t.Error("an unknown name was accepted")
+	}
+}
+
+func TestNoFlippedBitChangesAValue(t *testing.T) {
+	d := dictionary(t, 1)
+	for _, c := range []Codec{Gzip, Snappy, LZ4, Zstd} {
+		for _, value := range [][]byte{event(1), noise(40)} {
+			frame := c.Append(nil, value, d)
+			for bit := range 8 * len(frame) {
+				damaged := bytes.Clone(frame)
+				damaged[bit/8] ^= 1 << (bit % 8)
+				if got, err := c.Decode(nil, damaged, 1<<20, d); err == nil && !bytes.Equal(got, value) {
+					t.Errorf("%s with bit %d flipped is %q", c, bit, got)
+				}
+			}
+		}
+	}
+}
+
+func TestOtherDecodersAcceptTheChecksums(t *testing.T) {
+	for _, c := range []Codec{LZ4, Zstd} {
+		for _, value := range values()[1:] {
+			r, err := c.newReader(bytes.NewReader(c.Append(nil, value, nil)), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, value) {
+				t.Errorf("%s: %d bytes become %d, %v", c, len(value), len(got), err)
+			}
+		}
+	}
+}
+
+func TestFramesWithoutAChecksumAreDecoded(t *testing.T) {
+	value := event(1)
+	for c, frame := range map[Codec][]byte{
+		LZ4: AppendLZ4(nil, value, new(lz4.Compressor)), Zstd: appendZstd(nil, value, nil),
+	} {
+		if got, err := c.Decode(nil, frame, 1<<20, nil); err != nil || !bytes.Equal(got, value) {
+			t.Errorf("%s: %q, %v", c, got, err)
+		}
 	}
 }

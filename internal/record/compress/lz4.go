@@ -5,21 +5,27 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/pierrec/lz4/v4"
 )
 
 const (
-	// lz4Header begins the frames made here: independent blocks of at most 64 KiB, without checksums.
+	// lz4Header begins the frames of batches, which have a checksum of their own: independent blocks of at most 64 KiB.
 	lz4Header = "\x04\x22\x4d\x18\x60\x40\x82"
+	// lz4CheckedHeader begins the frames of single values, which also end with a checksum of their content.
+	lz4CheckedHeader = "\x04\x22\x4d\x18\x64\x40\xa7"
+	lz4Checksum      = 4
+
 	lz4Block  = 64 << 10
 	lz4Stored = 1 << 31 // set in a block's length if the block is not compressed
 	lz4Length = 4
 )
 
-var errLZ4 = errors.New("bad block")
+var (
+	errLZ4      = errors.New("bad block")
+	errChecksum = errors.New("wrong checksum")
+)
 
 type lz4Reader struct {
 	src bytes.Reader
@@ -34,7 +40,9 @@ var (
 func appendLZ4(dst, value []byte) []byte {
 	c := lz4Writers.Get().(*lz4.Compressor)
 	defer lz4Writers.Put(c)
-	return AppendLZ4(dst, value, c)
+
+	dst = appendLZ4Blocks(append(dst, lz4CheckedHeader...), value, c)
+	return binary.LittleEndian.AppendUint32(dst, XXH32(value))
 }
 
 // LZ4Compressor is implemented by the library's fast and high-compression compressors.
@@ -44,7 +52,11 @@ type LZ4Compressor interface {
 
 // AppendLZ4 appends src as one LZ4 frame of independent blocks, the kind that Java's clients read, to dst.
 func AppendLZ4(dst, src []byte, c LZ4Compressor) []byte {
-	dst = append(dst, lz4Header...)
+	return appendLZ4Blocks(append(dst, lz4Header...), src, c)
+}
+
+// appendLZ4Blocks appends the blocks of src and the end mark.
+func appendLZ4Blocks(dst, src []byte, c LZ4Compressor) []byte {
 	for len(src) > 0 {
 		block := src[:min(len(src), lz4Block)]
 		src = src[len(block):]
@@ -64,9 +76,13 @@ func AppendLZ4(dst, src []byte, c LZ4Compressor) []byte {
 
 // DecodeLZ4 appends the content of one LZ4 frame to dst. It returns ErrTooLong beyond limit bytes.
 func DecodeLZ4(dst, frame []byte, limit int) ([]byte, error) {
-	if strings.HasPrefix(string(frame[:min(len(frame), len(lz4Header))]), lz4Header) {
+	switch string(frame[:min(len(frame), len(lz4Header))]) {
+	case lz4Header:
 		return decodeSimpleLZ4(dst, frame[len(lz4Header):], limit)
+	case lz4CheckedHeader:
+		return decodeCheckedLZ4(dst, frame[len(lz4CheckedHeader):], limit)
 	}
+
 	r := lz4Readers.Get().(*lz4Reader)
 	defer lz4Readers.Put(r)
 	r.src.Reset(frame)
@@ -80,7 +96,21 @@ func DecodeLZ4(dst, frame []byte, limit int) ([]byte, error) {
 	return out, err
 }
 
-// decodeSimpleLZ4 decodes the blocks of a frame that begins with lz4Header, up to its end mark.
+// decodeCheckedLZ4 decodes what follows lz4CheckedHeader in a frame.
+func decodeCheckedLZ4(dst, rest []byte, limit int) ([]byte, error) {
+	end := len(rest) - lz4Checksum
+	if end < 0 {
+		return nil, errLZ4
+	}
+
+	out, err := decodeSimpleLZ4(dst, rest[:end], limit)
+	if err == nil && XXH32(out[len(dst):]) != binary.LittleEndian.Uint32(rest[end:]) {
+		return nil, errChecksum
+	}
+	return out, err
+}
+
+// decodeSimpleLZ4 decodes independent blocks without checksums, up to the end mark.
 func decodeSimpleLZ4(dst, blocks []byte, limit int) ([]byte, error) {
 	for left := limit; len(blocks) >= lz4Length; {
 		head := binary.LittleEndian.Uint32(blocks)

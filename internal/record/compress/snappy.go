@@ -17,7 +17,6 @@ const (
 	snappyIdentifier   = "\xff\x06\x00\x00sNaPpY"
 	snappyCompressed   = 0x00
 	snappyUncompressed = 0x01
-	snappyReserved     = 0x80 // unknown chunk types below this must not be skipped
 	snappyIsIdentifier = 0xff
 	snappyHeaderSize   = 4
 	snappyCRCSize      = 4
@@ -76,8 +75,8 @@ func decodeSnappy(dst, frame []byte, limit int) ([]byte, error) {
 		switch {
 		case kind == snappyCompressed || kind == snappyUncompressed:
 			dst, err = appendSnappyChunk(dst, body, kind, left)
-		case kind == snappyIsIdentifier && string(body) != snappyIdentifier[snappyHeaderSize:], kind < snappyReserved:
-			err = errSnappy
+		case kind != snappyIsIdentifier || string(body) != snappyIdentifier[snappyHeaderSize:]:
+			err = errSnappy // korvet writes no chunk that may be skipped, so this is one whose type is damaged.
 		}
 		if err != nil {
 			return nil, err

@@ -2,11 +2,13 @@ package compress
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"math"
 	"slices"
 	"sync"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -41,6 +43,16 @@ func AppendZstdFast(dst, block []byte) []byte {
 		return dst
 	}
 	return appendZstdFast(dst, block)
+}
+
+// appendCheckedZstd appends a frame that ends with a checksum of its content (RFC 8878, section 3.1.1). libzstd's
+// binding has no option for that.
+func appendCheckedZstd(dst, value []byte, d *Dictionary) []byte {
+	const descriptorAt, checksumFlag = 4, 1 << 2
+	start := len(dst)
+	dst = appendZstd(dst, value, d)
+	dst[start+descriptorAt] |= checksumFlag
+	return binary.LittleEndian.AppendUint32(dst, uint32(xxhash.Sum64(value)))
 }
 
 func decodeZstd(dst, frame []byte, limit int, d *Dictionary) ([]byte, error) {

@@ -56,7 +56,7 @@ func TestABackupCanBeKilledAtEveryRequest(t *testing.T) {
 	}
 	t.Logf("killed %d runs", n-1)
 
-	created := s.backUp(location)
+	created := s.backUp(location, "--keep", "1")
 	if stored := describeFiles(t, filepath.Join(target.Folder, "tier", "korvet-backup", "files")); len(stored) != created.Files {
 		t.Errorf("the bucket has %d files, and its only backup %d", len(stored), created.Files)
 	}
@@ -231,4 +231,17 @@ func TestDamageThatTheBrokerHasNotNoticedStopsABackup(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	traffic.expectAt(newSite(t).restore(target).start(), 2, 2)
+}
+
+func TestANewBackupLeavesTheOnlyEarlierOneUnlessItsRunSaysOtherwise(t *testing.T) {
+	s, _ := filledSite(t)
+	target := t.TempDir()
+	for i, run := range []struct {
+		flags   []string
+		removed int
+	}{{nil, 0}, {nil, 0}, {nil, 1}, {[]string{"--keep", "1"}, 2}, {nil, 0}} {
+		if created := s.backUp(append([]string{target}, run.flags...)...); len(created.Removed) != run.removed {
+			t.Errorf("run %d has removed %v, want %d backups", i, created.Removed, run.removed)
+		}
+	}
 }

@@ -128,7 +128,8 @@ Run it as the broker's user, with its settings. In a replicated cluster, run it 
 	})
 
 	flags := cmd.Flags()
-	flags.IntVar(&o.Keep, "keep", 0, "the `number` of backups that the location keeps from now on; at first it is 1")
+	flags.IntVar(&o.Keep, "keep", 0,
+		"the `number` of backups that the location keeps from now on; at first it is 2, and 1 applies only to this run")
 	flags.BoolVar(&o.TakeOver, "take-over", false,
 		"use a location whose backups are of another cluster, or from before a restore or recovery")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, quietHelp)

@@ -34,10 +34,14 @@ type Creator struct {
 	files  *fileCopier
 }
 
+// MinKeep is how many backups stay unless a run asks for fewer. The new one may hold a mistake that nobody has noticed
+// yet, so it must not replace the only earlier one.
+const MinKeep = 2
+
 // CreateOptions are the operator's part of a Creator.
 type CreateOptions struct {
 	CreatedBy string
-	Keep      int  // how many backups stay; 0 means as many as the last time
+	Keep      int  // how many backups stay; 0 means as many as the last time, and at least MinKeep
 	TakeOver  bool // the repository's backups may be another installation's
 	Progress  *tablecopy.Progress
 	Warn      func(string)
@@ -125,7 +129,7 @@ func (c *Creator) openWriter(ctx context.Context) (err error) {
 	previous := c.writer.Previous
 	switch {
 	case previous == nil:
-		c.Keep = max(c.Keep, 1)
+		c.Keep = cmp.Or(c.Keep, MinKeep)
 		c.warnIfEmptied()
 		return nil
 	case c.TakeOver:
@@ -139,7 +143,7 @@ func (c *Creator) openWriter(ctx context.Context) (err error) {
 			c.Repository.Location, advice)
 	}
 
-	c.Keep = max(cmp.Or(c.Keep, previous.Keep), 1)
+	c.Keep = cmp.Or(c.Keep, max(previous.Keep, MinKeep))
 	return nil
 }
 

@@ -24,7 +24,8 @@ func upkeepSettings() []setting {
 				"it. See [table maintenance](tables.md#maintenance)."},
 		{name: group + "snapshot-min-count", def: "10",
 			field: func(c *Config) any { return &of(c).SnapshotMinCount }, check: between(1, 1000),
-			doc: "Number of snapshots kept regardless of age. " +
+			doc: "Number of snapshots kept regardless of age, unless they hold rows that were removed longer ago than `snapshot-max-age`. " +
+				"" +
 				"The table property `history.expire.min-snapshots-to-keep` overrides it."},
 		{name: group + "snapshot-max-count", def: "200",
 			field: func(c *Config) any { return &of(c).SnapshotMaxCount }, check: between(1, 10_000),

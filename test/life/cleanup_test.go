@@ -13,9 +13,6 @@ import (
 	"time"
 )
 
-// keptVersions is how many of a table's versions keep their files, however old they are.
-const keptVersions = 100
-
 func (w *world) rewrite(t *topic, r *rand.Rand) {
 	w.ensureTiered(t)
 	w.awaitCopied(t)
@@ -32,9 +29,7 @@ func (w *world) rewrite(t *topic, r *rand.Rand) {
 func (w *world) letDaysPass(t *topic, _ *rand.Rand) {
 	w.ensureTiered(t)
 	doomed := w.replaceFiles(t)
-	for range keptVersions + 1 {
-		w.commitProperty(t)
-	}
+	w.commitProperty(t)
 
 	// A running broker has files that it is about to commit, which must not look like old orphans.
 	w.stopAll()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -11,8 +13,11 @@ import (
 )
 
 const (
-	// keptVersions is how many metadata files are kept regardless of age: as many as the metadata log lists.
+	// keptVersions is how many metadata files are kept for more than a day: as many as the metadata log lists.
 	keptVersions = 100
+	// maxVersionAge is how long those are kept after they were superseded. An idle table gets no further versions, so
+	// they would otherwise keep the files of deleted rows for ever.
+	maxVersionAge = 3 * 24 * time.Hour
 	// batchVersions bounds the work of one Reclaim.
 	batchVersions = 100
 )
@@ -48,7 +53,7 @@ func reclaim(ctx context.Context, t *tables.Table, fence int64) (r Reclaimed, er
 	all := past
 	retained := t.Chain.Retained(all)
 	past = past[retained:]
-	old := t.Chain.Old(past, keptVersions, batchVersions)
+	old := t.Chain.Old(past, min(keptVersions, countRecent(past, t.Chain.Now())), batchVersions)
 	if len(old) == 0 {
 		return r, t.Chain.Remove(ctx, all[:retained])
 	}
@@ -91,6 +96,15 @@ func reclaim(ctx context.Context, t *tables.Table, fence int64) (r Reclaimed, er
 	r.More = len(old) == batchVersions
 	failures.Add(t.Chain.Remove(ctx, all[:retained+len(old)]))
 	return r, failures.Err()
+}
+
+// countRecent counts the last past versions, from the first one that was superseded within maxVersionAge.
+func countRecent(past []chain.Past, now time.Time) int {
+	first := slices.IndexFunc(past, func(p chain.Past) bool { return now.Sub(p.Followed) <= maxVersionAge })
+	if first < 0 {
+		return 0
+	}
+	return len(past) - first
 }
 
 // cleanable returns the table's state if its files may be deleted, and otherwise nil. An external catalog sets

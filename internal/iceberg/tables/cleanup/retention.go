@@ -17,9 +17,11 @@ import (
 // MinCount, and a branch's own settings override those.
 type Rules struct {
 	MaxAge   time.Duration // older snapshots expire
-	MinCount int           // the newest snapshots that are kept regardless of age
+	MinCount int           // the newest snapshots that are kept regardless of age, unless they hold removed rows
 	MaxCount int           // the most that are kept, unless the branch has a maximum age of its own
 	MaxBytes int           // if the metadata file is larger, no branch keeps more than half of the longest history
+
+	countChosen bool // the table or the branch has set MinCount, which then also keeps removed rows
 }
 
 // forBranch applies a table's properties and the settings of one of its branches to the rules.
@@ -33,6 +35,8 @@ func (r Rules) forBranch(m table.Metadata, branch table.SnapshotRef) Rules {
 		minCount = *branch.MinSnapshotsToKeep
 	}
 
+	_, hasCount := m.Properties()[table.MinSnapshotsToKeepKey]
+	r.countChosen = hasCount || branch.MinSnapshotsToKeep != nil
 	r.MaxAge = time.Duration(min(maxAgeMs, snapshot.Forever.Milliseconds())) * time.Millisecond
 	r.MinCount = max(minCount, 1)
 	r.MaxCount = max(r.MaxCount, r.MinCount)
@@ -42,12 +46,23 @@ func (r Rules) forBranch(m table.Metadata, branch table.SnapshotRef) Rules {
 // retained returns the newest part of a line of snapshots that the rules keep.
 func (r Rules) retained(line snapshot.Ancestry, now time.Time) snapshot.Ancestry {
 	for i, s := range line {
-		withinLimits := i < r.MaxCount && now.Sub(time.UnixMilli(s.TimestampMs)) <= r.MaxAge
+		young := now.Sub(time.UnixMilli(s.TimestampMs)) <= r.MaxAge
+		withinLimits := i < r.MaxCount && young
 		if i >= r.MinCount && !withinLimits {
 			return line[:i]
 		}
+
+		// The earlier snapshots hold what this one has removed, and an idle table would keep them for ever.
+		if !young && !r.countChosen && mayRemoveFiles(s) {
+			return line[:i+1]
+		}
 	}
 	return line
+}
+
+func mayRemoveFiles(s *table.Snapshot) bool {
+	onlyAdds := s.Summary != nil && s.Summary.Operation == table.OpAppend
+	return !onlyAdds && !snapshot.IsCheckpoint(s)
 }
 
 // expireRefs returns the refs that stay, and the updates that remove those past their maximum age.

@@ -78,3 +78,23 @@ func TestShedKeepsOnlyTheCurrentFilesAndLaterMaintenanceWorks(t *testing.T) {
 	}
 	a.readable(t, s, 2)
 }
+
+func TestAnIdleTableLosesTheFilesOfItsDeletedRows(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	a := withDroppedFiles(t)
+	defaults := cleanup.Rules{MaxAge: 5 * day, MinCount: 10, MaxCount: 200}
+
+	for _, step := range []struct {
+		age   time.Duration
+		files int
+	}{{4 * day, 6}, {6 * day, 6}, {10 * day, 2}} {
+		a.skew = step.age
+		_, _, err := cleanup.Expire(t.Context(), a.Table, tabletest.State(t, a.Table), 1, defaults)
+		tabletest.RequireOK(t, err)
+		if a.reclaimAll(t); a.files(t, "data") != step.files {
+			t.Fatalf("%d data files after %s, want %d", a.files(t, "data"), step.age, step.files)
+		}
+	}
+	a.readable(t, tabletest.State(t, a.Table), 2)
+}

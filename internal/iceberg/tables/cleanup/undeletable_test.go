@@ -60,7 +60,7 @@ func TestReclaimAndSweepPassUndeletableFiles(t *testing.T) {
 			files, versions, all)
 	}
 	clear(locked)
-	if files, versions := clean(); files != 0 || versions != cleanup.KeptVersions {
+	if files, versions := clean(); files != 0 || versions != 0 {
 		t.Errorf("without locks, %d data files and %d versions are left", files, versions)
 	}
 }

@@ -49,6 +49,8 @@ type Rules struct {
 	Trim map[int32]bool
 	// RewriteUntil also selects the files up to that sequence number, even with RepairOnly. See Rewriter.
 	RewriteUntil int64
+	// PurgeUntil also selects the files up to that sequence number that have deleted rows, however few.
+	PurgeUntil int64
 	// Erasing selects only the files that have rows which readers skip, up to the sequence number EraseUntil.
 	Erasing    bool
 	EraseUntil int64

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/tabletest"
@@ -44,4 +45,20 @@ func TestARewriteThatIsNotAdmittedCommitsNothing(t *testing.T) {
 	if after := tabletest.State(t, tb); !errors.Is(err, context.Canceled) || after.Version() != before.Version() {
 		t.Errorf("got %v, and version %d after %d", err, after.Version(), before.Version())
 	}
+}
+
+func TestAnOldFileIsRewrittenForASingleDeletedRow(t *testing.T) {
+	tb := tabletest.UpdatedTable(t, 1)
+	for _, step := range []struct {
+		age   time.Duration
+		files int
+	}{{0, 0}, {4 * 24 * time.Hour, 3}, {8 * 24 * time.Hour, 0}} {
+		s := tabletest.State(t, tb)
+		rules := tabletest.SparseRules(nil)
+		rules.PurgeUntil = merge.PurgeUntil(s, time.Now().Add(step.age))
+		if _, merged, err := merge.Run(t.Context(), tb, s, 1, rules); err != nil || merged.Files != step.files {
+			t.Fatalf("after %s: %+v, %v, want %d files", step.age, merged, err, step.files)
+		}
+	}
+	tabletest.RequireOffsets(t, tb, tabletest.Sequence(1, 101))
 }

@@ -195,6 +195,9 @@ func (m *Maintainer) merge(
 	settings.Merge.Skip = topic.unreadable
 	settings.Merge.Trim = topic.trims.due
 	settings.Merge.RewriteUntil = merge.RewriteUntil(s)
+	if due {
+		settings.Merge.PurgeUntil = merge.PurgeUntil(s, m.Now())
+	}
 	if paused || settings.DiskLow {
 		settings.Merge.RewriteUntil = 0
 		settings.Merge.DropValues = false

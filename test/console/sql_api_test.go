@@ -117,6 +117,8 @@ func TestTheQueryAPIWithDefaultSettings(t *testing.T) {
 	a.expect(`POST /sql {"query":"SELECT city FROM my_trips","format":"csv"}`, 200, "city\n=Rome\n")
 	a.expect(`POST /sql {"query":"SELECT city FROM my_trips","format":"spreadsheet"}`, 200, `"'=Rome"`)
 	a.expect(`POST /sql {"query":"FROM range(100001)","max_rows":200000}`, 200, `["99999"]],"truncated":true`)
+	a.expect(postQuery("FROM range(100001)"), 400, "more than 100,000 rows")
+	a.expect(`POST /sql {"query":"FROM range(100001)","format":"csv"}`, 200, "\n100000\n")
 	a.expect(`POST /sql {"query":"SELECT 1","format":"xml"}`, 400, "format")
 	a.expect(`POST /sql {"query":"SELECT 1","max_rows":0}`, 400, "max_rows")
 
@@ -174,7 +176,7 @@ func TestSQLCommandUsesTheBrokerWithoutDuckDB(t *testing.T) {
 		{0, 1, "--file=-", "SELECT city, key FROM trips", "city        key\nRome\\u001b  NULL\n", ""},
 		{0, 1, "--csv", "\ufeffSELECT ';' AS a;\r\nSELECT 2 AS b; -- end", "a\n;\nb\n2\n", ""},
 		{0, 1, "--csv", "FROM missing; SELECT 1", "", "statement 1: Catalog Error"},
-		{0, 1, "--csv", "FROM range(3)", "range\n0\n1\n", "the result is incomplete"},
+		{0, 1, "--csv", "FROM range(3)", "", "korvet duckdb install"},
 		{1, 0, "--csv", "SELECT if(range = 900000, error('late'), range) FROM range(950000)", "", "late"},
 		{1, 1, "--csv", "SELECT 1", "", "the broker cannot run the query either"},
 	} {

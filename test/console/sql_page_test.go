@@ -221,10 +221,9 @@ func downloadResult(b tab, _ api) {
 	download := b.Browser().Timeout(time.Minute).MustWaitDownload()
 	b.click("#download", "Download")
 	file := string(download())
-	if strings.Count(file, "'=1+1") != 500 || !strings.Contains(file, "9007199254740993") {
+	if strings.Count(file, "'=1+1") < 601 || !strings.Contains(file, "9007199254740993") {
 		b.t.Errorf("the file begins with %.200q", file)
 	}
-	b.see("#download-notes", "The file is incomplete")
 }
 
 func stopQueries(b tab, a api) {

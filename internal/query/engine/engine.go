@@ -65,7 +65,8 @@ type Query struct {
 	Text string
 	// Parameters is a JSON array for the placeholders ? and $1, or an object for $name. It may be empty.
 	Parameters json.RawMessage
-	MaxRows    int // from 1 to Limits.MaxRows; 0 is that limit
+	// MaxRows, up to Limits.MaxRows, lets Run cut the result off. With 0, a result is whole or an error.
+	MaxRows int
 	// Translation takes the place of Text and Parameters, if Text is not in DuckDB's SQL. It may be nil.
 	Translation *Translation
 }
@@ -114,7 +115,6 @@ func (e *Engine) CheckInstalled() error {
 // Run runs a query with the rights of the security.Caller in ctx, and stops it when ctx ends. It either calls deliver
 // or returns an *Error. A query counts as running until deliver returns, which bounds the memory of results.
 func (e *Engine) Run(ctx context.Context, q Query, deliver func(*result.Table)) error {
-	q.MaxRows = cmp.Or(q.MaxRows, e.settings.MaxRows)
 	return e.run(ctx, q, &heldResult{deliver: deliver})
 }
 

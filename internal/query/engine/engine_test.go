@@ -84,13 +84,12 @@ func TestAnErrorAfterManyRowsFailsTheQuery(t *testing.T) {
 		}
 	}
 
-	table, failed := run(t.Context(), e, "SELECT range || repeat('x', 2000) FROM range(900000)")
-	if !table.Truncated {
-		t.Errorf("a result that is larger than the memory is not cut off: %+v", failed)
+	if _, failed := run(t.Context(), e, "SELECT range || repeat('x', 2000) FROM range(900000)"); !failed.TooLarge {
+		t.Errorf("a result that is larger than the memory: %+v", failed)
 	}
 }
 
-func TestACutOffResultSaysSo(t *testing.T) {
+func TestAResultIsCutOffOnlyWithMaxRows(t *testing.T) {
 	e := newEngine(t)
 	for _, c := range []struct {
 		query   string
@@ -104,7 +103,13 @@ func TestACutOffResultSaysSo(t *testing.T) {
 		{"SELECT repeat('x', 1019) FROM range(65)", 64, "the result is cut off after row 64, at 64 KiB (korvet.sql.max-bytes)"},
 		{"SELECT repeat('x', 1000000)", 0, "the result is cut off after row 0, at 64 KiB (korvet.sql.max-bytes)"},
 	} {
-		table, failed := run(t.Context(), e, c.query)
+		_, failed := run(t.Context(), e, c.query)
+		if failed.TooLarge != (c.warning != "") || failed.TooLarge != strings.Contains(failed.Message, `"format": "csv"`) {
+			t.Errorf("%s without max_rows: %+v", c.query, failed)
+		}
+
+		var table result.Table
+		failed = errorOf(e.Run(t.Context(), Query{Text: c.query, MaxRows: 1000}, func(got *result.Table) { table = *got }))
 		if len(table.Rows) != c.rows || table.Truncated != (c.warning != "") || strings.Join(table.Warnings, "") != c.warning {
 			t.Errorf("%s: %d rows, truncated %t, %q %s", c.query, len(table.Rows), table.Truncated, table.Warnings, failed.Message)
 		}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,12 +18,19 @@ import (
 type heldResult struct {
 	deliver func(*result.Table)
 	table   *result.Table
+
+	fallback *stream // takes over if the result is too large to hold; may be nil
+	isLarge  bool
 }
 
-func (*heldResult) isStream() bool { return false }
-func (*heldResult) hasBegun() bool { return false }
+func (h *heldResult) isStream() bool { return h.isLarge }
+func (h *heldResult) hasBegun() bool { return h.isLarge && h.fallback.hasBegun() }
 
 func (h *heldResult) fetch(x *execution, columns []result.Column) (err error) {
+	if h.isLarge {
+		return h.fallback.fetch(x, columns)
+	}
+
 	if x.statement.explain != "" {
 		h.table, err = x.fetchPlan()
 	} else {
@@ -30,6 +38,9 @@ func (h *heldResult) fetch(x *execution, columns []result.Column) (err error) {
 	}
 	if err != nil {
 		return err
+	}
+	if h.table.Truncated && x.job.MaxRows == 0 {
+		return h.tooLarge(x)
 	}
 	h.table.Warnings = append(x.warnings(), h.table.Warnings...)
 
@@ -41,16 +52,37 @@ func (h *heldResult) fetch(x *execution, columns []result.Column) (err error) {
 	return nil
 }
 
+// tooLarge drops a result that is incomplete although the caller has allowed no cut, and returns how the attempt ends.
+func (h *heldResult) tooLarge(x *execution) error {
+	rows := len(h.table.Rows)
+	h.table = nil
+	if h.fallback != nil {
+		h.isLarge = true
+		return errNeedsStream
+	}
+
+	limit := humanize.Comma(int64(rows)) + " rows (korvet.sql.max-rows)"
+	if rows < x.settings.MaxRows {
+		limit = humanize.IBytes(uint64(x.settings.MaxBytes)) + " (korvet.sql.max-bytes)"
+	}
+	failed := failure(Invalid, `the result has more than %s: for all of it, ask for "format": "csv" or "parquet", or run `+
+		"`korvet sql` after `korvet duckdb install`; for its first rows, add LIMIT or max_rows", limit)
+	failed.TooLarge = true
+	return failed
+}
+
 func (h *heldResult) finish(took time.Duration) {
+	if h.isLarge {
+		return
+	}
 	h.table.ElapsedMs = took.Milliseconds()
 	h.deliver(h.table)
 }
 
 func (x *execution) fetchRows(columns []result.Column) (*result.Table, error) {
 	// One more row than the limit shows whether the result is complete.
-	maxRows := x.job.MaxRows
-	query := fmt.Sprintf("SELECT json_array(%s) FROM (FROM %s LIMIT %d)",
-		convertAll(columns, sqltype.Type.ToJSON), x.statement.source(), maxRows+1)
+	maxRows := cmp.Or(x.job.MaxRows, x.settings.MaxRows)
+	query := fmt.Sprintf("%s FROM (FROM %s LIMIT %d)", selectAsJSON(columns), x.statement.source(), maxRows+1)
 	rows, err := x.session.exchange(printStatement(query), x.settings.MaxBytes)
 	if err != nil && !errors.Is(err, errTooLarge) {
 		return nil, err
@@ -62,6 +94,11 @@ func (x *execution) fetchRows(columns []result.Column) (*result.Table, error) {
 		table.Warnings = []string{x.cutOffWarning(len(table.Rows))}
 	}
 	return table, nil
+}
+
+// selectAsJSON returns a SELECT clause that makes a JSON array of each row.
+func selectAsJSON(columns []result.Column) string {
+	return "SELECT json_array(" + convertAll(columns, sqltype.Type.ToJSON) + ")"
 }
 
 // convertAll returns a list of expressions, one for each column.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -21,6 +22,8 @@ type Format string
 const (
 	CSV     Format = "csv"
 	Parquet Format = "parquet"
+	// Spreadsheet is CSV in which no text can become a formula.
+	Spreadsheet Format = "spreadsheet"
 )
 
 // Stream runs a query like Run, but writes its whole result while it is computed, and ignores Query.MaxRows. It calls
@@ -28,6 +31,13 @@ const (
 // sure that its client notices. A Parquet file then lacks its footer.
 func (e *Engine) Stream(ctx context.Context, q Query, format Format, open func(warnings []string) io.Writer) error {
 	return e.run(ctx, q, &stream{format: format, open: open})
+}
+
+// RunOrStream is Run for a result within the limits. For a larger one, it runs the query again like Stream.
+func (e *Engine) RunOrStream(
+	ctx context.Context, q Query, deliver func(*result.Table), format Format, open func(warnings []string) io.Writer,
+) error {
+	return e.run(ctx, q, &heldResult{deliver: deliver, fallback: &stream{format: format, open: open}})
 }
 
 // stream is an output that the caller gets while the query runs.
@@ -50,12 +60,45 @@ func (s *stream) fetch(x *execution, columns []result.Column) error {
 	}
 	s.execution = x
 
-	if s.format == Parquet {
+	switch s.format {
+	case Parquet:
 		return x.session.copyOutput(parquetStatement(x.statement, columns), s)
+	case Spreadsheet:
+		return s.fetchSpreadsheet(columns)
 	}
 	s.header = result.CSVHeader(columns)
 	query := "SELECT " + convertAll(columns, sqltype.Type.ToText) + " FROM " + x.statement.source()
 	return x.session.copyOutput(csvStatement(query), s)
+}
+
+// fetchSpreadsheet converts the rows as they arrive, each of which is a line of JSON.
+func (s *stream) fetchSpreadsheet(columns []result.Column) error {
+	x := s.execution
+	s.header = result.SpreadsheetHeader(columns)
+
+	var pending []byte // the beginning of a row
+	convert := func(part []byte) error {
+		whole := bytes.LastIndexByte(part, '\n') + 1
+		table := result.Table{Columns: columns}
+		if whole > 0 {
+			for line := range bytes.Lines(append(pending, part[:whole]...)) {
+				table.Rows = append(table.Rows, line)
+			}
+			pending = nil
+		}
+		pending = append(pending, part[whole:]...)
+		if int64(len(pending)) > x.settings.MaxBytes {
+			return failure(Invalid, `a row is larger than korvet.sql.max-bytes: ask for "format": "csv" or "parquet"`)
+		}
+		return table.WriteSpreadsheetRows(s)
+	}
+
+	query := selectAsJSON(columns) + " FROM " + x.statement.source()
+	err := x.session.copyOutput(printStatement(query), writerFunc(convert))
+	if err == nil && !s.hasBegun() { // An empty result still has its header.
+		_, err = s.Write(nil)
+	}
+	return err
 }
 
 // Write passes a part of DuckDB's output to the client. While it blocks, the full pipe holds DuckDB up.

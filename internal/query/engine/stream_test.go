@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/parquet-go/parquet-go"
+
+	"github.com/korvet-io/korvet/internal/query/result"
 )
 
 // streamAll returns what the client has got, even if the query has failed.
@@ -111,5 +113,26 @@ func TestAStreamEndsWhenItsClientFails(t *testing.T) {
 	err := e.Stream(t.Context(), Query{Text: "FROM range(1e18::BIGINT)"}, CSV, func([]string) io.Writer { return closed })
 	if failed := errorOf(err); failed.Kind != Canceled {
 		t.Errorf("%+v", failed)
+	}
+}
+
+func TestAFileBeyondTheLimitsIsStreamedWhole(t *testing.T) {
+	e := newEngine(t)
+	for _, rows := range []int{0, 1000, 1001, 50_000} {
+		want := "\ufeff\"n\",\"text\"\r\n"
+		var lines strings.Builder
+		for n := range rows {
+			fmt.Fprintf(&lines, "%d,\"'=a\nb\"\r\n", n)
+		}
+		want += lines.String()
+
+		var got strings.Builder
+		query := Query{Text: fmt.Sprintf("SELECT range AS n, '=a' || chr(10) || 'b' AS text FROM range(%d)", rows)}
+		deliver := func(table *result.Table) { check(t, table.WriteSpreadsheet(&got)) }
+		check(t, e.RunOrStream(t.Context(), query, deliver, Spreadsheet, func([]string) io.Writer { return &got }))
+		streamed, failed := streamAll(t.Context(), e, query.Text, Spreadsheet)
+		if got.String() != want || streamed != want {
+			t.Errorf("%d rows: got %.60q and %.60q, %+v, want %.60q", rows, got.String(), streamed, failed, want)
+		}
 	}
 }

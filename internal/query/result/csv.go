@@ -45,13 +45,25 @@ func quoteCSV(text string) string {
 
 // WriteSpreadsheet writes a header and the rows as CSV that is safe to open in a spreadsheet.
 func (t *Table) WriteSpreadsheet(w io.Writer) error {
+	if _, err := io.WriteString(w, SpreadsheetHeader(t.Columns)); err != nil {
+		return err
+	}
+	return t.WriteSpreadsheetRows(w)
+}
+
+// SpreadsheetHeader returns what precedes the rows in a file for spreadsheets.
+func SpreadsheetHeader(columns []Column) string {
+	names := make([]spreadsheet.Cell, len(columns))
+	for i, column := range columns {
+		names[i] = spreadsheet.Text(column.Name)
+	}
+	return spreadsheet.FileStart + spreadsheet.Row(names...) + spreadsheet.RowEnd
+}
+
+// WriteSpreadsheetRows is WriteSpreadsheet without the header.
+func (t *Table) WriteSpreadsheetRows(w io.Writer) error {
 	out := bufio.NewWriter(w) // Flush returns the first error.
 	line := make([]spreadsheet.Cell, len(t.Columns))
-	for i, column := range t.Columns {
-		line[i] = spreadsheet.Text(column.Name)
-	}
-	_, _ = out.WriteString(spreadsheet.FileStart + spreadsheet.Row(line...) + spreadsheet.RowEnd)
-
 	for row := range t.Cells() {
 		for i, cell := range row {
 			line[i] = cell.forSpreadsheet()

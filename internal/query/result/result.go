@@ -11,7 +11,7 @@ import (
 type Table struct {
 	Columns   []Column          `json:"columns"`
 	Rows      []json.RawMessage `json:"rows" doc:"A value for each column. Decimals and integers above 32 bits are strings."`
-	Truncated bool              `json:"truncated" doc:"A limit has cut the result off. A warning says which."`
+	Truncated bool              `json:"truncated" doc:"The result is cut off, which only max_rows allows. A warning says where."`
 	Warnings  []string          `json:"warnings"`
 	ElapsedMs int64             `json:"elapsed_ms"`
 }

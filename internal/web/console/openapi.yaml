@@ -751,7 +751,7 @@ components:
         columns: {items: {$ref: '#/components/schemas/ResultColumn'}, type: array}
         elapsed_ms: {format: int64, type: integer}
         rows: {description: A value for each column. Decimals and integers above 32 bits are strings., items: {items: {}, type: array}, type: array}
-        truncated: {description: A limit has cut the result off. A warning says which., type: boolean}
+        truncated: {description: 'The result is cut off, which only max_rows allows. A warning says where.', type: boolean}
         warnings: {items: {type: string}, type: array}
       type: object
     ResumeRequest:
@@ -807,10 +807,10 @@ components:
     SqlRequest:
       properties:
         format: {description: 'json (the default), csv, spreadsheet for CSV without formulas, or parquet.', type: string}
-        max_rows: {description: Lowers the broker's limit on rows., nullable: true, type: integer}
+        max_rows: {description: 'Allows the result to be cut off after that many rows, or at the broker''s limits.', nullable: true, type: integer}
         params: {description: 'An array of values for ? and $1, or an object of values for $name.', oneOf: [{items: {}, type: array}, {type: object}]}
         query: {description: One query in DuckDB's SQL., type: string}
-        stream: {description: Sends the whole result as CSV while it is computed. Parquet is always streamed., type: boolean}
+        stream: {description: Sends even a small CSV result while it is computed. Parquet is always streamed., type: boolean}
       type: object
     SqlStatus:
       properties:

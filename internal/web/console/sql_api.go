@@ -38,13 +38,14 @@ type sqlRequest struct {
 	Query   string    `json:"query" doc:"One query in DuckDB's SQL."`
 	Params  sqlParams `json:"params" doc:"An array of values for ? and $1, or an object of values for $name."`
 	Format  string    `json:"format" doc:"json (the default), csv, spreadsheet for CSV without formulas, or parquet."`
-	MaxRows *int      `json:"max_rows" doc:"Lowers the broker's limit on rows."`
-	Stream  bool      `json:"stream" doc:"Sends the whole result as CSV while it is computed. Parquet is always streamed."`
+	MaxRows *int      `json:"max_rows" doc:"Allows the result to be cut off after that many rows, or at the broker's limits."`
+	Stream  bool      `json:"stream" doc:"Sends even a small CSV result while it is computed. Parquet is always streamed."`
 }
 
 // sqlParams keeps the text of the parameters, so that their numbers stay exact.
 type sqlParams struct{ json.RawMessage }
 
+func (r *sqlRequest) isJSON() bool   { return r.Format == "" || r.Format == "json" }
 func (r *sqlRequest) isStream() bool { return r.Stream || r.Format == string(engine.Parquet) }
 
 func (r *sqlRequest) validate() error {
@@ -53,8 +54,8 @@ func (r *sqlRequest) validate() error {
 		return invalid("format must be json, csv, spreadsheet or parquet")
 	case r.MaxRows != nil && *r.MaxRows < 1:
 		return invalid("max_rows must be at least 1")
-	case r.isStream() && r.Format != string(engine.CSV) && r.Format != string(engine.Parquet):
-		return invalid("stream needs the format csv or parquet")
+	case r.isStream() && r.isJSON():
+		return invalid("stream needs the format spreadsheet, csv or parquet")
 	case r.isStream() && r.MaxRows != nil:
 		return invalid("a stream is never cut off: use LIMIT in place of max_rows")
 	}
@@ -108,12 +109,27 @@ func runSQL(q *request) error {
 	// A query may outlast the server's write timeout. Setting a deadline fails only if the client is gone.
 	response := http.NewResponseController(q.w)
 	_ = response.SetWriteDeadline(time.Time{})
-	if body.isStream() {
-		err = q.streamResult(query, engine.Format(body.Format))
-	} else {
-		err = q.opt.SQL.Run(q.ctx, query, func(table *result.Table) {
-			_ = response.SetWriteDeadline(time.Now().Add(resultTimeout))
-			_ = writeResult(q.w, table, body.Format) // The client may be gone.
+	deliver := func(table *result.Table) {
+		_ = response.SetWriteDeadline(time.Now().Add(resultTimeout))
+		_ = writeResult(q.w, table, body.Format) // The client may be gone.
+	}
+	format := engine.Format(body.Format)
+	canStream := q.http.ProtoAtLeast(1, 1)
+	switch {
+	case body.isStream() && !canStream:
+		return noStreams()
+	case body.isStream():
+		err = q.streamResult(format, func(open opener) error { return q.opt.SQL.Stream(q.ctx, query, format, open) })
+	case body.isJSON():
+		err = q.opt.SQL.Run(q.ctx, query, deliver)
+	case !canStream:
+		err = q.opt.SQL.Run(q.ctx, query, deliver)
+		if failed, ok := errors.AsType[*engine.Error](err); ok && failed.TooLarge {
+			return noStreams()
+		}
+	default:
+		err = q.streamResult(format, func(open opener) error {
+			return q.opt.SQL.RunOrStream(q.ctx, query, deliver, format, open)
 		})
 	}
 

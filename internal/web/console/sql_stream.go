@@ -13,16 +13,19 @@ import (
 
 const mediaParquet = "application/vnd.apache.parquet"
 
-// streamResult sends a whole result while it is computed. After the status has been sent, a failure breaks the
-// connection off without the last chunk, which every HTTP client reports as an error.
-func (q *request) streamResult(query engine.Query, format engine.Format) error {
-	if !q.http.ProtoAtLeast(1, 1) {
-		return failure(http.StatusHTTPVersionNotSupported, "HTTP/1.0 cannot tell a complete stream from a broken one: "+
-			"use HTTP/1.1, as with nginx's proxy_http_version 1.1")
-	}
+// opener begins a streamed response.
+type opener = func(warnings []string) io.Writer
 
+func noStreams() error {
+	return failure(http.StatusHTTPVersionNotSupported, "the result needs a stream, and HTTP/1.0 cannot tell a complete "+
+		"one from a broken one: use HTTP/1.1, as with nginx's proxy_http_version 1.1")
+}
+
+// streamResult lets run send a whole result while it is computed. After the status has been sent, a failure breaks the
+// connection off without the last chunk, which every HTTP client reports as an error.
+func (q *request) streamResult(format engine.Format, run func(opener) error) error {
 	client := &streamClient{w: q.w, response: http.NewResponseController(q.w)}
-	err := q.opt.SQL.Stream(q.ctx, query, format, func(warnings []string) io.Writer {
+	err := run(func(warnings []string) io.Writer {
 		client.begin(format, warnings)
 		return client
 	})
@@ -30,7 +33,7 @@ func (q *request) streamResult(query engine.Query, format engine.Format) error {
 		return err
 	}
 
-	if format == engine.CSV {
+	if format != engine.Parquet {
 		// Someone who ignores the client's error gets a file with the cause, and with a quote that is never closed.
 		cause := strings.NewReplacer(`"`, "'", "\n", " ").Replace(redact.Text(err.Error()))
 		_, _ = io.WriteString(client, "\n\"the result is incomplete: "+cause+"\n") // The client may be gone.

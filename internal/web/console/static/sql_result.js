@@ -4,7 +4,6 @@ import { count, element, find, patch, visible } from "./dom.js";
 import { save } from "./export.js";
 import { showChart } from "./sql_chart.js";
 import { isPlan, onHeading, rewindGrid, showGrid } from "./sql_grid.js";
-import { maxRows } from "./sql_runner.js";
 import { sortedRows } from "./sql_sort.js";
 
 /** @import {Result} from "./sql_grid.js" */
@@ -81,7 +80,7 @@ export function showResult(result, isRefresh) {
   outcome.replaceChildren(element("b", "", size), ` · ${took} · ${new Date().toISOString().slice(11, 19)} UTC`);
 
   const notes = (result.warnings ?? []).map(sentence);
-  if (truncated && rows.length === maxRows) notes.push("A download can have more rows than this page");
+  if (truncated) notes.push("A download has all rows");
   patch(warnings, Object.assign(element("p", "notice"), { id: warnings.id, textContent: notes.join("\n") }));
 
   if (!isRefresh) {
@@ -106,11 +105,7 @@ export async function download(runner) {
   downloadNotes.textContent = "";
   try {
     const file = await runner.download();
-    if (!file) return;
-
-    const isCut = file.headers.get("Korvet-Truncated") === "true";
-    save(isCut ? "query-incomplete.csv" : "query.csv", [file.content]);
-    if (isCut) downloadNotes.textContent = `The file is incomplete. ${sentence(file.headers.get("Korvet-Warning") ?? "")}`;
+    if (file) save("query.csv", [file]);
   } catch (error) {
     downloadNotes.textContent = `The download has failed: ${visible(explain(error))}`;
   }

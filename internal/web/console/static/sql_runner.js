@@ -12,7 +12,7 @@ import { call, isTemporary } from "./api.js";
  */
 
 /** A page shows at most this many rows. A download has the broker's limit. */
-export const maxRows = 5000;
+const maxRows = 5000;
 
 export class Runner {
   /** @type {State} */
@@ -66,7 +66,7 @@ export class Runner {
     const signal = this.#enter("downloading");
     try {
       const response = await call("POST", "/sql", { query: this.query, format: "spreadsheet" }, signal);
-      return { content: await response.blob(), headers: response.headers };
+      return await response.blob(); // This fails if the broker breaks a stream off.
     } catch (error) {
       if (signal.aborted) return null;
       throw error;

@@ -107,3 +107,10 @@ func TestSQLRefusesADeleteThatWouldMissRecords(t *testing.T) {
 		t.Errorf("the table has %q", left)
 	}
 }
+
+func TestSQLRefusesTimeTravelThatADeleteWouldGetWrong(t *testing.T) {
+	s := startWithFreshRecords(t)
+	const script = "DELETE FROM korvet.people WHERE id = 1; SET VARIABLE two = now(); DELETE FROM korvet.people WHERE id = 2; "
+	const travel = "SELECT count(*) FROM korvet.people AT (TIMESTAMP => getvariable('two'));"
+	s.expectFailure(1, "a command of its own", "sql", script+"BEGIN; FROM korvet.people; "+travel+" COMMIT;")
+}

@@ -3,6 +3,7 @@ package duckdb
 import (
 	"cmp"
 	"net/http"
+	"regexp"
 	"strings"
 	"time"
 
@@ -14,12 +15,19 @@ import (
 // olderBroker is why a DELETE cannot run if the catalog ignores endpoint.CopyHeader.
 const olderBroker = "this broker cannot copy the newest records first: upgrade it, or use the korvet sql of its version"
 
+// noTravel explains DuckDB's error, which says that the table does not exist at that time.
+const noTravel = "where rows may be deleted, time travel cannot reach a time since this command began, or the newest " +
+	"snapshot: run that query in a command of its own"
+
+var travelClause = regexp.MustCompile(`(?i)\bAT\s*\(`)
+
 // deletes makes sure that a DELETE sees every record that was acknowledged before it. A DELETE that matches no row sends
 // no commit, so the table must be complete when it is loaded. See docs/adr/sql-command.md.
 type deletes struct {
 	namespace string // of the copied tables
 	sent      *transcript
 	began     time.Time // before DuckDB started
+	warn      func(string)
 	next      http.RoundTripper
 }
 
@@ -45,9 +53,12 @@ func (d *deletes) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 
 	// DuckDB would otherwise go back to the version from before its transaction, which lacks the copy.
-	body, err = backfill.AsOf(body, d.began)
+	body, blocksTravel, err := backfill.AsOfWithoutTravel(body, d.began)
 	if err != nil {
 		return nil, err
+	}
+	if blocksTravel && d.sent.matches(travelClause) {
+		d.warn(noTravel)
 	}
 
 	if answer := cmp.Or(response.Header.Get(endpoint.CopyHeader), olderBroker); answer != endpoint.CopyComplete {

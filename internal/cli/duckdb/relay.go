@@ -48,7 +48,9 @@ func startRelay(
 	hasKeys := func() bool { return keys.session.usesBucketItself(keys.sent) }
 	began := time.Now()
 	catalogs := &chooser{catalog: c, warn: r.report, hasKeys: hasKeys, ownConfig: keys.choose}
-	complete := &deletes{namespace: keys.session.copiedNamespace(), sent: keys.sent, began: began, next: catalogs}
+	complete := &deletes{
+		namespace: keys.session.copiedNamespace(), sent: keys.sent, began: began, warn: r.reportOnce, next: catalogs,
+	}
 	r.backfills = &backfills{
 		session: keys.session, sent: keys.sent, loaded: r.reportLoadedTable, warn: r.reportOnce,
 		began: began, deadlines: map[string]time.Time{},

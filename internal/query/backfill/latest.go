@@ -2,6 +2,7 @@ package backfill
 
 import (
 	"encoding/json"
+	"math"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/query/catalogrelay"
@@ -31,6 +32,33 @@ func AsOf(response []byte, began time.Time) ([]byte, error) {
 			}
 		}
 	})
+}
+
+// noSchema is the id of a schema that no table has.
+const noSchema = math.MaxInt32
+
+// AsOfWithoutTravel is AsOf for statements that may read the history. If it dates the current snapshot back, time travel
+// to that snapshot fails, since it would give the newest rows for an earlier time, and blocked is true. Only time travel
+// uses a snapshot's own schema, so the snapshot gets one that does not exist.
+func AsOfWithoutTravel(response []byte, began time.Time) (_ []byte, blocked bool, err error) {
+	response, err = catalogrelay.EditMetadata(response, func(metadata map[string]any) {
+		snapshots, _ := metadata["snapshots"].([]any)
+		for _, entry := range snapshots {
+			snapshot, _ := entry.(map[string]any)
+			written, _ := snapshot["timestamp-ms"].(json.Number)
+			ms, _ := written.Int64() // DuckDB reports a malformed response.
+			if snapshot["snapshot-id"] == metadata["current-snapshot-id"] && ms >= began.UnixMilli() {
+				snapshot["schema-id"] = noSchema
+				blocked = true
+			}
+		}
+	})
+	if err != nil {
+		return nil, false, err
+	}
+
+	response, err = AsOf(response, began)
+	return response, blocked, err
 }
 
 // backdate dates a snapshot back, so that the current one is the last one at a time.

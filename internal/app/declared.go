@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/audit"
@@ -152,11 +151,6 @@ func (d *declarer) report(declared *config.DeclaredTopic, t *metadata.Topic) {
 		}
 	}
 
-	for name := range declared.Configs {
-		if topicconfig.IsTableSetting(name) && !t.Config.RemoteStorage {
-			p.log.Warn("a declared setting has no effect, because the topic has no table", "topic", t.Name, "setting", name)
-		}
-	}
 }
 
 func (d *declarer) createTables(ctx context.Context) error {

@@ -286,6 +286,7 @@ func (p *parts) join(ctx context.Context) error {
 	}
 	if p.worker != nil {
 		p.worker.run(ctx)
+		p.running.Go(func() { p.pinRetention(ctx) })
 	}
 	if p.kafka != nil {
 		// The registration is the trace of a power failure, even of one in the first second. After an error, Redis still

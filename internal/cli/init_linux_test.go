@@ -28,7 +28,7 @@ func TestInitAsksInATerminal(t *testing.T) {
 		{"not 2", "a b c"},
 		{"your own TLS certificate", ""},
 		{"URL of the bucket: [none]", "file:///shared/korvet"},
-		{"How long should tables keep rows? [7d]", "365d"},
+		{"How long should tables keep rows? [forever]", "365d"},
 	} {
 		eventually(t, step[0], screen, func() bool { return strings.Contains(screen.String(), step[0]) })
 		if _, err := ours.WriteString(step[1] + "\n"); err != nil {

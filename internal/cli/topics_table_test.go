@@ -10,7 +10,7 @@ func TestTopicsTableSetsWhatATableNeeds(t *testing.T) {
 	t.Parallel()
 	h := newHome(t)
 	broker := h.startEphemeral(nil)
-	const noTable = "remote.storage.iceberg.value.format has no effect, because the topic has no table"
+	const noTable = "has no effect, because the topic has no table"
 	for _, step := range []struct {
 		line    string
 		code    int
@@ -23,9 +23,9 @@ func TestTopicsTableSetsWhatATableNeeds(t *testing.T) {
 		{"describe events", 0, []string{"value.unwrap=debezium"}, noTable},
 		{"alter events --table schema", 0, []string{"topic events altered"}, "warning"},
 		{"describe events", 0, []string{"value.format=schema", "value.unwrap=none"}, noTable},
-		{"create plain --config remote.storage.iceberg.value.format=json", 0, []string{noTable}, "error"},
-		{"alter plain --config remote.storage.iceberg.value.format=schema", 0, []string{noTable}, "error"},
-		{"describe plain", 0, []string{noTable}, "error"},
+		{"create plain --config remote.storage.iceberg.value.format=json", 1, []string{noTable}, "created"},
+		{"create plain", 0, []string{"created"}, "warning"},
+		{"alter plain --config remote.storage.iceberg.value.format=schema", 1, []string{noTable}, "altered"},
 		{"alter plain --table json", 0, []string{"topic plain altered"}, noTable},
 		{"create page.views", 0, []string{"created"}, "warning"},
 		{"create page.views --if-not-exists --table raw", 0, []string{"'korvet topics alter page.views --table raw'"}, "created"},

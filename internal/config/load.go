@@ -75,6 +75,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 	problems = append(problems, badPaths...)
 	entries, unreadable := readSecrets(entries)
 	sources.warn(entries)
+	problems = append(problems, refusePlaceholders(entries)...)
 	problems = append(problems, unreadable...)
 	chosen := map[string]entry{}
 	var topics, declared, listeners []entry

@@ -168,6 +168,9 @@ func setPatternName(p *TopicPattern, text string) error {
 	if _, err := path.Match(text, ""); err != nil || text == "" || strings.ContainsAny(text, `[]\/`) {
 		return errors.New("must be a topic's name or a pattern with * and ?")
 	}
+	if len(units.SplitList(text)) > 1 {
+		return errors.New("matches no topic, because it has a comma, semicolon or space: give each name a pattern of its own")
+	}
 	p.Name = text
 	return nil
 }

@@ -62,10 +62,10 @@ func TestUnreadFilesAndPlaceholdersAreReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	var warnings []string
-	c, _, err := Load(Sources{Flags: []string{"--korvet.redis.password=${PW}"}, Warn: func(w string) {
+	c, _, err := Load(Sources{Flags: []string{"--korvet.redis.password=x${PW}"}, Warn: func(w string) {
 		warnings = append(warnings, w)
 	}})
-	if err != nil || c.Namespace != "korvet" || c.Redis.Password != "${PW}" {
+	if err != nil || c.Namespace != "korvet" || c.Redis.Password != "x${PW}" {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	if len(warnings) != 2 || !strings.HasPrefix(warnings[0], "application.yml is not read") ||
@@ -94,7 +94,6 @@ func TestValuesThatAreProbablyMistypedAreReported(t *testing.T) {
 		"redis.password=Sesame\u00a0":                        "space",
 		"broker.stale-after=500":                             "500ms or 500s",
 		"broker.stale-after=30s":                             "",
-		"topics[0].name=a*,b*":                               "matches no topic",
 		"topics[0].name=a|topics[0].retention-time=30":       "means 30ms",
 		"topics[0].name=a|topics[0].retention-bytes=10":      "counts bytes",
 		"storage.remote.catalog.properties=a=b;token=Sesame": "commas",
@@ -107,6 +106,20 @@ func TestValuesThatAreProbablyMistypedAreReported(t *testing.T) {
 		_, _, err := Load(sources)
 		if !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "Sesame") {
 			t.Errorf("%s: got %q and %v, want %q", flags, got, err, want)
+		}
+	}
+}
+
+func TestValuesThatCannotTakeEffectAreRefused(t *testing.T) {
+	for flag, want := range map[string]string{
+		"topics[0].name=a*,b*":                 "a pattern of its own",
+		"redis.password=${Sesame}":             "KORVET_REDIS_PASSWORD",
+		"broker.advertised-host=$(POD_NAME)":   "KORVET_BROKER_ADVERTISED_HOST",
+		"storage.remote.path=s3://lake/${ENV}": "KORVET_STORAGE_REMOTE_PATH",
+	} {
+		_, _, err := Load(Sources{NoFile: true, Flags: []string{"--korvet." + flag}})
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "Sesame") {
+			t.Errorf("%s: got %v, want %q", flag, err, want)
 		}
 	}
 }

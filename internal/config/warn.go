@@ -37,15 +37,38 @@ func (s Sources) warn(entries []entry) {
 		}
 	}
 	for _, e := range entries {
-		namesGroups := strings.Contains(e.text, "(?<") // A mapping rule refers to such a group as ${name}.
-		if e.name != "" && !namesGroups && placeholder.MatchString(e.text) {
-			s.warnf("%s (%s) holds a placeholder, which is not expanded: put the value in the variable %s",
-				e.shown, e.origin, envName(e.name))
+		if e.hasPlaceholder() && e.mayMeanIt() {
+			s.warnf("%s (%s) %s", e.shown, e.origin, e.placeholderAdvice())
 		}
 		if warning := e.warning(); warning != "" {
 			s.warnf("%s (%s) %s", e.shown, e.origin, warning)
 		}
 	}
+}
+
+// refusePlaceholders returns a problem for each value that was meant to be expanded, and so cannot take effect.
+func refusePlaceholders(entries []entry) (problems Problems) {
+	for _, e := range entries {
+		if e.hasPlaceholder() && !e.mayMeanIt() {
+			problems = append(problems, e.problem(e.placeholderAdvice()))
+		}
+	}
+	return problems
+}
+
+func (e entry) hasPlaceholder() bool {
+	namesGroups := strings.Contains(e.text, "(?<") // A mapping rule refers to such a group as ${name}.
+	return e.name != "" && !namesGroups && placeholder.MatchString(e.text)
+}
+
+// mayMeanIt reports whether an entry's placeholder may be a part of a generated secret. A secret's file is never a template.
+func (e entry) mayMeanIt() bool {
+	isPart := placeholder.FindString(e.text) != units.Trim(e.text)
+	return e.file != "" || (IsSecret(e.name) && isPart)
+}
+
+func (e entry) placeholderAdvice() string {
+	return "holds a placeholder, which is not expanded: put the value in the variable " + envName(e.name)
 }
 
 // semicolonPair matches a name=value pair after a semicolon, in a list that only commas separate.
@@ -89,8 +112,6 @@ func (e entry) warning() string {
 
 func patternWarning(field, text string) string {
 	switch {
-	case field == "name" && len(units.SplitList(text)) > 1:
-		return "matches no topic, because it has a comma, semicolon or space: give each name a pattern of its own"
 	case strings.HasSuffix(field, "retention-time"):
 		return units.RetentionWarning(text)
 	case strings.HasSuffix(field, "retention-bytes"):

@@ -65,6 +65,14 @@ func (r Retention) String() string {
 	return "for " + r.Setting()
 }
 
+// Answer returns the retention as a user types it.
+func (r Retention) Answer() string {
+	if r == Forever {
+		return "forever"
+	}
+	return r.Setting()
+}
+
 // Setting returns the retention as a settings file has it.
 func (r Retention) Setting() string {
 	d := time.Duration(r)

@@ -131,6 +131,11 @@ func (o *Options) HasStore() bool {
 // HasTables reports whether topics get tables. A single machine can keep them on its own disk.
 func (o *Options) HasTables() bool { return o.Kind != Cluster || o.HasStore() }
 
+// KeepsRowsByDefault reports whether tables keep their rows because no retention was chosen.
+func (o *Options) KeepsRowsByDefault() bool {
+	return o.HasTables() && o.Rows == 0 && o.Records == DefaultRetention
+}
+
 // KeepsRowsLonger reports whether tables outlive their logs.
 func (o *Options) KeepsRowsLonger() bool {
 	return o.HasTables() && o.Rows != 0 && o.Rows.exceeds(o.Records)
@@ -144,7 +149,7 @@ func (o *Options) topicDefaults() string {
 
 	// A pattern's retention would hide a default that is set later with kafka-configs.
 	unset := ""
-	if o.Records == DefaultRetention {
+	if o.Records == DefaultRetention && o.Rows != o.Records {
 		unset = "#"
 	}
 	text.WriteString("      # How long consumers can read a record; -1 is forever.\n")
@@ -159,6 +164,10 @@ func (o *Options) topicDefaults() string {
 	case o.KeepsRowsLonger():
 		text.WriteString("      # How long rows stay in the tables of new topics; -1 is forever.\n")
 		fmt.Fprintf(&text, "      table-retention-time: %s\n", o.Rows.Setting())
+	case o.KeepsRowsByDefault():
+		text.WriteString("      # A new table keeps its rows forever, unless retention-time or its topic sets a retention.\n")
+		text.WriteString("      # For the tables of new topics to have a retention of their own, set:\n")
+		text.WriteString("      #table-retention-time: 365d\n")
 	case o.Records != Forever:
 		text.WriteString("      # Rows leave a table with their records. For the tables of new topics to keep them longer, set:\n")
 		text.WriteString("      #table-retention-time: -1\n")

@@ -62,6 +62,7 @@ func (w *world) create(name string, r *rand.Rand) {
 		"storage.layout=" + t.layout, "cleanup.policy=" + t.policy, iceberg + "column.prefix=" + t.prefix,
 		iceberg + "target.lag.ms=2000", "local.retention.ms=" + pick(r, "1", "3000", "-2"),
 		"storage.compression.type=" + pick(r, "none", "none", "lz4", "zstd"),
+		iceberg + "retention.ms=-2", // The model's tables get their history from a step.
 	}
 	kind := pick(r, "json", "json", "auto")
 	w.topics(append([]string{"create", name, "--table", kind, "--partitions", strconv.Itoa(len(t.partitions))}, configFlags(settings)...)...)
@@ -101,7 +102,7 @@ func (w *world) changeSetting(t *topic, r *rand.Rand) {
 	if strings.Contains(setting, "cluster.by") && t.compacted() {
 		setting = iceberg + "cluster.by="
 	}
-	if strings.HasPrefix(setting, "local.") {
+	if strings.HasPrefix(setting, "local.") || strings.HasPrefix(setting, iceberg) {
 		w.ensureTiered(t)
 	}
 	w.alter(t, setting)

@@ -97,7 +97,7 @@ func (l *checklist) retention(_ context.Context, c Check) []Finding {
 		return t.Config.Delete && t.Config.RetentionMs == week && !isOwn && !t.Config.KeepsHistory
 	})
 	if len(unchosen) > 0 {
-		return []Finding{c.Warn("these topics, and their tables, lose records after the default of seven days: "+firstNames(unchosen),
+		return []Finding{c.Warn("these topics lose records after the default of seven days: "+firstNames(unchosen),
 			"set retention.ms or "+topicconfig.TableRetention+" on each with 'korvet topics alter', even if seven days is right")}
 	}
 

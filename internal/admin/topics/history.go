@@ -22,7 +22,8 @@ type HistoryLoss struct {
 	Partly bool `json:"partly,omitempty" doc:"Some of these rows may stay."`
 
 	retentionMs int64 // the table's retention before the operation
-	pinned      bool  // that retention is from a pattern, and stays if the setting is deleted
+	pinned      bool  // korvet has chosen that retention, which stays if the setting is deleted
+	follows     bool  // a retention.ms that is set on the topic replaces it
 }
 
 // Warning describes the loss at a topic.
@@ -91,9 +92,11 @@ func parseHistory(configs []kmsg.DescribeConfigsResponseResourceConfig) *History
 			loss.retentionMs, _ = strconv.ParseInt(*c.Value, 10, 64) // the broker has validated it
 			loss.pinned = c.Source == kmsg.ConfigSourceDefaultConfig && loss.retentionMs != -2
 		case c.Name == historywire.Name:
-			if err := json.Unmarshal([]byte(*c.Value), &loss.History); err != nil {
-				loss.History = historywire.History{Unknown: true}
+			var value historywire.Value
+			if err := json.Unmarshal([]byte(*c.Value), &value); err != nil {
+				value.History = historywire.History{Unknown: true}
 			}
+			loss.History, loss.follows = value.History, value.Follows
 		}
 	}
 	return loss
@@ -104,30 +107,57 @@ func HistoryLostByAlter(
 	ctx context.Context, client *kgo.Client, names []string, changes []kadm.AlterConfig,
 ) HistoryLosses {
 	retentionMs, limited := historyLimit(changes)
-	if !limited {
+	followedMs, followed := followedLimit(changes)
+	if !limited && !followed {
 		return nil
 	}
 
-	all := HistoryLostByDelete(ctx, client, names)
+	// Deleting the table's setting leaves a pinned value as it is.
 	keepingPins := slices.DeleteFunc(slices.Clone(changes), func(c kadm.AlterConfig) bool {
 		return c.Op == kadm.DeleteConfig && c.Name == topicconfig.TableRetention
 	})
-	if _, stillLimited := historyLimit(keepingPins); !stillLimited {
-		maps.DeleteFunc(all, func(_ string, loss *HistoryLoss) bool { return loss.pinned })
-	}
+	_, limitedIfPinned := historyLimit(keepingPins)
+
+	all := HistoryLostByDelete(ctx, client, names)
+	maps.DeleteFunc(all, func(_ string, loss *HistoryLoss) bool {
+		switch {
+		case limitedIfPinned || (limited && !loss.pinned):
+			return !loss.limitTo(retentionMs)
+		case followed && loss.follows:
+			return !loss.limitTo(followedMs)
+		}
+		return true
+	})
+	return all
+}
+
+// limitTo narrows the loss to what a new retention of the table deletes, and reports whether that may be anything.
+func (l *HistoryLoss) limitTo(retentionMs int64) bool {
 	if retentionMs == 0 {
-		return all
+		return true
 	}
 
+	l.Partly = true
 	cutoff := time.Now().UnixMilli() - retentionMs
-	for name, loss := range all {
-		loss.Partly = true
-		lowered := loss.retentionMs < 0 || retentionMs < loss.retentionMs
-		if !lowered || loss.OldestMs > max(cutoff, 0) {
-			delete(all, name)
+	lowered := l.retentionMs < 0 || retentionMs < l.retentionMs
+	return lowered && l.OldestMs <= max(cutoff, 0)
+}
+
+// followedLimit is historyLimit for a table that follows its topic's retention.
+func followedLimit(changes []kadm.AlterConfig) (ms int64, limited bool) {
+	for _, c := range changes {
+		if c.Op != kadm.SetConfig || c.Value == nil {
+			continue
+		}
+		switch c.Name {
+		case topicconfig.TableRetention:
+			return 0, false
+		case "retention.ms":
+			ms, _ = strconv.ParseInt(*c.Value, 10, 64) // the broker refuses an invalid one
+			limited = ms >= 0
 		}
 	}
-	return all
+	return ms, limited
 }
 
 // historyLimit returns for how long a table keeps history after some changes, if they set a limit.

@@ -48,7 +48,7 @@ func (f *initFlags) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.certificates.Authority, "ca-file", "", "PEM `file` of their authority, unless the system trusts it")
 
 	flags.StringVar(&f.records, "keep-records", "", "how long topics keep records: a `duration` or forever (default 7d)")
-	flags.StringVar(&f.rows, "keep-rows", "", "how long tables keep rows: a `duration` or forever (default: as long as records)")
+	flags.StringVar(&f.rows, "keep-rows", "", "how long tables keep rows: a `duration` or forever (default: forever, or --keep-records)")
 
 	flags.StringVar(&f.store, "store", "", "`URL` of the bucket for tables, such as s3://bucket/korvet, or none")
 	flags.StringVar(&f.endpoint, "s3-endpoint", "", "`URL` of an S3 server other than Amazon's, or several URLs of one store")

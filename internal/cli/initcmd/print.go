@@ -80,6 +80,9 @@ func (p printer) printRetention(o setup.Options) {
 	switch {
 	case !o.HasTables():
 		p.say("\nRecords are kept %s. Without a store there are no tables, and all records must fit in Redis.", o.Records)
+	case o.KeepsRowsByDefault():
+		p.say("\nRecords are kept %s, and their rows in the tables forever.", o.Records)
+		p.say("A retention that you set on a topic applies to its table too.")
 	case o.KeepsRowsLonger():
 		p.say("\nRecords are kept %s, and their rows in the tables %s.", o.Records, o.Rows)
 	case o.Records == setup.Forever:

@@ -110,9 +110,17 @@ func (f *initFlags) askRetention(q *prompt.Questions, o *setup.Options) (err err
 			o.Records))
 	}
 
-	return q.Settle("--keep-rows", f.rows, "How long should tables keep rows?", o.Records.Setting(),
+	usual := setup.Forever
+	if f.records != "" {
+		usual = o.Records
+	}
+	err = q.Settle("--keep-rows", f.rows, "How long should tables keep rows?", usual.Answer(),
 		func(answer string) (err error) {
 			o.Rows, err = setup.ParseRetention(answer)
 			return cmp.Or(err, setup.CheckRows(o.Rows, o.Records))
 		})
+	if f.rows == "" && f.records == "" && o.Rows == setup.Forever { // the broker's default needs no setting
+		o.Rows = 0
+	}
+	return err
 }

@@ -26,7 +26,7 @@ func (f *topicsFlags) runAlter(
 
 	results, err := topics.Alter(ctx, admin, f.topics, o)
 	if !f.dryRun {
-		f.warnOfMissingTables(ctx, admin, results, configs, p.err)
+		f.warnOfMissingTables(ctx, admin, results, p.err)
 	}
 	warnOfCollidingTables(ctx, admin, results, configs, p.err)
 	return p.doneWithLosses(results, losses, err)

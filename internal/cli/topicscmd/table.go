@@ -40,25 +40,18 @@ func (f *topicsFlags) withTable(configs map[string]*string) (map[string]*string,
 	return all, nil
 }
 
-// warnOfMissingTables warns about each changed topic that got a setting for a table, but has no table.
+// warnOfMissingTables warns about each topic that was to be created with a table, but exists already without one.
 func (f *topicsFlags) warnOfMissingTables(ctx context.Context, admin *kadm.Client, changed []topics.Result,
-	configs map[string]*string, stderr io.Writer) {
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(configs)), topicconfig.IsTableSetting) {
-		return
-	}
+	stderr io.Writer) {
 	for _, result := range changed {
-		if result.Error != "" {
+		if f.table == "" || result.Done != "exists" {
 			continue
 		}
-		settings, err := topics.Settings(ctx, admin, result.Topic)
-		if err != nil {
-			continue // The user may not be allowed to read the settings.
-		}
 
-		if result.Done == "exists" && f.table != "" && !topics.HasTable(settings) {
+		// The user may not be allowed to read the settings.
+		settings, err := topics.Settings(ctx, admin, result.Topic)
+		if err == nil && !topics.HasTable(settings) {
 			output.Warning(stderr, topics.NoTableAdvice(result.Topic, f.table))
-		} else if warning := topics.TableWarning(settings); warning != "" {
-			output.Warning(stderr, "topic "+result.Topic+": "+warning)
 		}
 	}
 }

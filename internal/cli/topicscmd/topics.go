@@ -166,7 +166,7 @@ func (f *topicsFlags) run(ctx context.Context, client *kgo.Client, configs map[s
 	case f.create:
 		created, err := topics.Create(ctx, admin, f.topics, topics.CreateOptions{Partitions: f.partitions,
 			ReplicationFactor: f.replicas, Configs: configs, IfNotExists: f.ifNotExists})
-		f.warnOfMissingTables(ctx, admin, created, configs, p.err)
+		f.warnOfMissingTables(ctx, admin, created, p.err)
 		warnOfCollidingTables(ctx, admin, created, configs, p.err)
 		return p.done(created, err)
 	case f.alter:

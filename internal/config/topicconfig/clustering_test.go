@@ -22,7 +22,7 @@ func TestClusteringNeedsOneColumnOfAnUncompactedTopic(t *testing.T) {
 	} {
 		s.SetFormat(c.format)
 		own, err := s.Create("t", map[string]string{
-			remoteStorageEnable: "true", clusterBy: c.column, cleanupPolicy: c.policy,
+			remoteStorageEnable: "true", valueFormat: "json", clusterBy: c.column, cleanupPolicy: c.policy,
 		})
 		accepted := err == nil && s.Effective("t", own).RemoteClusterBy == c.column
 		if accepted != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {

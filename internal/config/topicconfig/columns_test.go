@@ -24,18 +24,18 @@ func TestNewColumnSettingsNeedFormat3(t *testing.T) {
 		valueFormat: "schema", keyFormat: "schema", valueUnwrap: "debezium", remoteColumns: "a:date",
 	} {
 		s.SetFormat(2)
-		if _, err := s.Create("t", map[string]string{name: value}); err == nil ||
+		if _, err := s.Create("t", map[string]string{remoteStorageEnable: "true", name: value}); err == nil ||
 			!strings.Contains(err.Error(), "korvet upgrade") {
 			t.Errorf("%s in format 2: %v", name, err)
 		}
 		s.SetFormat(3)
-		if own, err := s.Create("t", map[string]string{name: value}); err != nil ||
+		if own, err := s.Create("t", map[string]string{remoteStorageEnable: "true", name: value}); err != nil ||
 			!s.Effective("t", own).RemoteTypedColumns {
 			t.Errorf("%s in format 3: %v", name, err)
 		}
 	}
 	s.SetFormat(2)
-	own, err := s.Create("t", map[string]string{remoteColumns: "user.id:long"})
+	own, err := s.Create("t", map[string]string{remoteStorageEnable: "true", remoteColumns: "user.id:long"})
 	e := s.Effective("t", own)
 	before := e.ColumnFormat().Paths
 	if s.SetFormat(3); err != nil || before || !e.ColumnFormat().Paths {
@@ -44,8 +44,8 @@ func TestNewColumnSettingsNeedFormat3(t *testing.T) {
 }
 
 func TestDecimalsKeepTheirCommas(t *testing.T) {
-	s := schema(t, Options{})
-	own, err := s.Create("t", map[string]string{remoteColumns: "a:decimal(10,2),b:DECIMAL_BYTES(12, 2),c:date"})
+	s := schema(t, Options{RemoteStorage: true})
+	own, err := s.Create("t", typed(remoteColumns, "a:decimal(10,2),b:DECIMAL_BYTES(12, 2),c:date"))
 	e, want := s.Effective("t", own), map[string]string{"a": "decimal(10,2)", "b": "decimal_bytes(12,2)", "c": "date"}
 	if got := e.DeclaredColumns(); err != nil || !maps.Equal(got, want) {
 		t.Errorf("got %v (%v), want %v", got, err, want)

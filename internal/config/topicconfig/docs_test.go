@@ -57,7 +57,8 @@ const pinnedSection = "## Pinned settings\n\n" +
 	"`storage.compression.type`, `storage.compression.dictionary.enabled`, a `remote.storage.enable` that comes from " +
 	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms`, " +
 	"`remote.storage.iceberg.column.prefix` and `remote.storage.iceberg.retention.ms`. They are reported " +
-	"as defaults, and stay when a change omits or deletes them. Recovery files, tables and " +
+	"as defaults, and stay when a change omits or deletes them. A [protected](storage.md#protected-topics) topic " +
+	"also has its retention and cleanup policy pinned. Recovery files, tables and " +
 	"[copies](../guides/copying.md) keep their values.\n\n" +
 	"Versions before 0.6.0 did not record who chose a value. On their topics, it counts as pinned if korvet would " +
 	"choose it today, or if it is the codec `none`. To correct that, set the value, which makes it the topic's own, " +

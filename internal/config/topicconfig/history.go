@@ -36,24 +36,6 @@ func (e *Effective) resolveHistory(own map[string]string) {
 	}
 }
 
-// defaultTableRetention stores a pattern's table retention for a topic that gets a table of its own: when it is created,
-// becomes tiered, or stops being a mirror. old is nil for a new topic.
-func (s *Schema) defaultTableRetention(topic string, own, old map[string]string) {
-	hasOwnTable := func(overrides map[string]string) bool { return Tiered(overrides) && !Mirror(overrides) }
-	_, named := own[TableRetention]
-	wanted := s.inherited(topic, s.byName[TableRetention])[0].Value
-	if named || wanted == likeLog || hasOwnTable(old) || !hasOwnTable(own) {
-		return
-	}
-
-	table, _ := strconv.ParseInt(wanted, 10, 64) // New has parsed it
-	log := s.number(topic, own, retentionMs)
-	outlivesLog := table < 0 || (log >= 0 && table >= log)
-	if outlivesLog && !compacts(s.value(topic, own, cleanupPolicy)) {
-		own[TableRetention] = wanted
-	}
-}
-
 // checkHistory checks TableRetention against the topic's other settings. old is nil for a new topic.
 func (s *Schema) checkHistory(topic string, own, old map[string]string) error {
 	if !WantsHistory(own) {

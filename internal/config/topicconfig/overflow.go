@@ -38,7 +38,7 @@ func (s *Schema) alterOverflowed(topic string, old, wanted map[string]string) (m
 	old, wanted = maps.Clone(old), maps.Clone(wanted)
 	delete(old, overflowMark)
 	delete(wanted, overflowMark)
-	own, err := s.Alter(topic, old, wanted)
+	own, err := s.alter(topic, old, wanted)
 	if err != nil {
 		return own, err
 	}

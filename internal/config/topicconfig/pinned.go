@@ -87,8 +87,8 @@ func (s *Schema) keepPins(topic string, own, old map[string]string) {
 	}
 }
 
-// recordPins marks the overrides that the client has not given.
-func recordPins(own, given map[string]string) {
+// recordPins marks the overrides that the client has not given, and whether the table follows the topic's retention.
+func recordPins(own, given map[string]string, tableFollows bool) {
 	var pins []string
 	ambiguous := false
 	for _, name := range Pinnable() {
@@ -101,6 +101,17 @@ func recordPins(own, given map[string]string) {
 		// Most topics have only the pinned codec none, which is recognized without a mark.
 		obvious := name == storageCompression && value == "none" && !named
 		ambiguous = ambiguous || (stored && !obvious)
+	}
+
+	for _, name := range retentionSettings() {
+		_, stored := own[name]
+		if _, named := given[name]; stored && !named {
+			pins = append(pins, name)
+			ambiguous = true
+		}
+	}
+	if tableFollows {
+		pins = append(pins, followsMark)
 	}
 
 	if ambiguous {

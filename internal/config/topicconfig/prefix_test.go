@@ -22,7 +22,7 @@ func TestAColumnPrefixIsChecked(t *testing.T) {
 		{7, "1", "", "begin with a digit"},
 	} {
 		s.SetFormat(c.format)
-		_, err := s.Create("t", map[string]string{ColumnPrefixName: c.prefix, clusterBy: c.cluster})
+		_, err := s.Create("t", typed(valueFormat, "json", ColumnPrefixName, c.prefix, clusterBy, c.cluster))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}

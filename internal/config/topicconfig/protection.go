@@ -3,6 +3,8 @@ package topicconfig
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"strconv"
 )
 
 // DeletionProtection is the setting that keeps a topic, its records and its table from being deleted by a request.
@@ -65,4 +67,57 @@ func (e *Effective) rowLimits() (ms, bytes int64) {
 		return e.TableRetentionMs, -1
 	}
 	return e.RetentionMs, e.RetentionBytes
+}
+
+// retentionSettings returns the settings by which a topic loses records over time.
+func retentionSettings() []string { return []string{cleanupPolicy, retentionBytes, retentionMs} }
+
+// pinProtectedRetention pins the retention that a protected topic inherits, so that no change of a default deletes its
+// records. A limit only ever rises. old is nil for a new topic.
+func (s *Schema) pinProtectedRetention(topic string, own, old map[string]string) {
+	if !Protected(own) {
+		return
+	}
+
+	for _, name := range retentionSettings() {
+		if _, named := own[name]; named {
+			continue
+		}
+		inherited := s.value(topic, own, name)
+		keepsPin := s.pinned(topic, old, name) && (name == cleanupPolicy || !higherLimit(inherited, old[name]))
+		if keepsPin {
+			own[name] = old[name]
+		} else {
+			own[name] = inherited
+		}
+	}
+}
+
+// higherLimit compares two valid values of a retention setting.
+func higherLimit(value, than string) bool {
+	a, _ := strconv.ParseInt(value, 10, 64)
+	b, _ := strconv.ParseInt(than, 10, 64)
+	return b >= 0 && (a < 0 || a > b)
+}
+
+// Repin returns the overrides that a protected topic must get because a default has risen, or because an earlier release
+// has pinned no retention. changed is false if it needs none.
+func (s *Schema) Repin(topic string, old map[string]string) (own map[string]string, changed bool) {
+	if !Protected(old) {
+		return old, false
+	}
+
+	own = maps.Clone(old)
+	for _, name := range retentionSettings() {
+		if s.pinned(topic, old, name) {
+			delete(own, name)
+		}
+	}
+	s.pinProtectedRetention(topic, own, old)
+	if maps.Equal(own, old) {
+		return old, false
+	}
+
+	recordPins(own, s.Chosen(topic, old), TableFollowsRetention(old))
+	return own, true
 }

@@ -9,7 +9,9 @@ import (
 func TestSettingsThatFormat5WouldIgnoreAreRefused(t *testing.T) {
 	s := schema(t, Options{RemoteStorage: true})
 	for _, own := range []map[string]string{
-		{ValueSubject: "a"}, {KeySubject: "a", KeyVersions: "1"}, {valueUnwrap: FlattenedUnwrap}, {deleteMarkers: "op"},
+		{ValueSubject: "a"}, {KeySubject: "a", KeyVersions: "1"},
+		{remoteStorageEnable: "true", valueUnwrap: FlattenedUnwrap},
+		{remoteStorageEnable: "true", valueUnwrap: FlattenedUnwrap, deleteMarkers: "op"},
 	} {
 		s.SetFormat(5)
 		if _, err := s.Create("t", own); err == nil || !strings.Contains(err.Error(), "korvet upgrade") {

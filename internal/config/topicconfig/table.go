@@ -175,7 +175,8 @@ func table() []Setting {
 				"column `decoded_key`."},
 		{Name: TableRetention, Type: Long, Default: likeLog, Product: true, AtCreation: true, Effect: Active, check: atLeast(-2),
 			Doc: "How long rows [stay in the table](../guides/retention.md#a-table-that-outlives-the-log) after " +
-				"their append: at least `retention.ms`. -2 removes them with the log, and -1 is no limit."},
+				"their append: at least `retention.ms`. -2 removes them with the log, and -1 is no limit. A new table with " +
+				"typed columns gets -1 unless the topic or the server has a retention."},
 		{Name: targetLagMs, Type: Long, Default: "-1", Product: true, Effect: Active, check: or("-1", atLeast(1000)),
 			Doc: "How long a record may take to appear in the topic's table: the open segment is sealed and copied " +
 				"early enough to meet this target. With -1, only `segment.ms` and `segment.bytes` seal it. A topic " +
@@ -238,7 +239,7 @@ func table() []Setting {
 				"applies only if it does not exceed `retention.ms`."},
 		{Name: storageDictionary, Type: Boolean, Default: "false", Product: true, CreationOnly: true, Effect: Active,
 			Doc: "Trains a [zstd dictionary](../guides/layouts.md#compressing-records-in-redis) on the topic's values. Requires " +
-				"`storage.compression.type=zstd`, for which it defaults to true."},
+				"`storage.compression.type=zstd`, for which it defaults to true, and the record layout."},
 		{Name: storageCompression, Type: String, Default: "none", Product: true, CreationOnly: true, Effect: Active,
 			Choices: []string{"none", "gzip", "snappy", "lz4", "zstd"},
 			Doc: "[Codec](../guides/layouts.md#compressing-records-in-redis) of the values in Redis. The default is a pattern's " +

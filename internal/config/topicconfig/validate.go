@@ -30,9 +30,13 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	s.enableTierIfShared(topic, own, s.value(topic, own, storageLayout))
 	s.defaultTargetLag(topic, own, nil)
 	s.defaultColumnPrefix(topic, own, nil)
-	s.defaultTableRetention(topic, own, nil)
-	recordPins(own, given)
-	return own, s.checkConsistency(topic, own, nil)
+	follows := s.defaultTableRetention(topic, own, nil, given)
+	s.pinProtectedRetention(topic, own, nil)
+	recordPins(own, given, follows)
+	if err := s.checkConsistency(topic, own, nil); err != nil {
+		return own, err
+	}
+	return own, s.checkEffect(topic, own, nil, true)
 }
 
 // defaultTargetLag stores the default target lag for a topic that becomes tiered, unless it has a target lag or
@@ -55,9 +59,20 @@ func (s *Schema) wantsRemote(topic string, own map[string]string) bool {
 // complete set: omitted settings revert to their defaults, except that pinned and CreationOnly settings keep their
 // values.
 func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]string, error) {
+	alter := s.alter
 	if Overflowed(old) {
-		return s.alterOverflowed(topic, old, wanted)
+		alter = s.alterOverflowed
 	}
+
+	own, err := alter(topic, old, wanted)
+	if err != nil {
+		return own, err
+	}
+	return own, s.checkEffect(topic, own, old, false)
+}
+
+// alter is Alter for a topic that has not overflowed, without the check that new values take effect.
+func (s *Schema) alter(topic string, old, wanted map[string]string) (map[string]string, error) {
 	wanted, _ = SplitPins(wanted)
 	own, problems := s.parseAll(wanted)
 	if len(problems) > 0 {
@@ -87,8 +102,9 @@ func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]
 	s.enableTierIfShared(topic, own, requested)
 	s.defaultTargetLag(topic, own, old)
 	s.defaultColumnPrefix(topic, own, old)
-	s.defaultTableRetention(topic, own, old)
-	recordPins(own, wanted)
+	follows := s.defaultTableRetention(topic, own, old, wanted)
+	s.pinProtectedRetention(topic, own, old)
+	recordPins(own, wanted, follows)
 	return own, s.checkConsistency(topic, own, old)
 }
 

@@ -35,7 +35,8 @@ func (h *configHandler) historyConfig(
 
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	value, _ := json.Marshal(h.history(ctx, t)) // it has only numbers and flags
+	described := historywire.Value{History: h.history(ctx, t), Follows: topicconfig.TableFollowsRetention(t.Configs)}
+	value, _ := json.Marshal(described) // it has only numbers and flags
 
 	setting := newConfig(historywire.Name, topicconfig.String, string(value), kmsg.ConfigSourceDefaultConfig,
 		"The rows of the topic's table that have left the log.")

@@ -47,7 +47,7 @@ func (h *configHandler) changeConfigs(ctx context.Context, change *configChange,
 			return err
 		}
 		apply := func(t *metadata.Topic) (int32, map[string]string, error) {
-			configs, err := h.changedConfigs(t, change)
+			configs, err := h.changedConfigs(ctx, t, change)
 			return t.Partitions, configs, err
 		}
 		return h.editor.alterTopic(ctx, change.name, validateOnly, apply)
@@ -82,7 +82,9 @@ func (c *configChange) check() error {
 }
 
 // changedConfigs returns the topic's overrides after the change.
-func (h *configHandler) changedConfigs(t *metadata.Topic, change *configChange) (map[string]string, error) {
+func (h *configHandler) changedConfigs(
+	ctx context.Context, t *metadata.Topic, change *configChange,
+) (map[string]string, error) {
 	wanted := map[string]string{}
 	if !change.replaceAll {
 		wanted = h.schema.Chosen(t.Name, t.Configs)
@@ -99,7 +101,17 @@ func (h *configHandler) changedConfigs(t *metadata.Topic, change *configChange) 
 	if err != nil {
 		return nil, refuse(kerr.InvalidConfig, "%v", err)
 	}
+	if err := h.schema.CheckHistoryKept(t.Name, t.Configs, stored); err != nil && h.mayHaveHistory(ctx, t) {
+		return nil, refuse(kerr.InvalidConfig, "%v", err)
+	}
 	return stored, nil
+}
+
+// mayHaveHistory reports whether a topic's table has rows that have left the log, or cannot be read.
+func (h *configHandler) mayHaveHistory(ctx context.Context, t *metadata.Topic) bool {
+	ctx, cancel := context.WithTimeout(ctx, historyWait)
+	defer cancel()
+	return h.history != nil && !h.history(ctx, t).Empty()
 }
 
 func (h *configHandler) changeSetting(t *metadata.Topic, wanted map[string]string, s settingChange) error {

@@ -9,9 +9,16 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// Name is a read-only topic setting whose value is a History in JSON. A broker describes it only if it is asked for by
+// Name is a read-only topic setting whose value is a Value in JSON. A broker describes it only if it is asked for by
 // name, and only for a topic that keeps history. Other brokers ignore names that they do not know.
 const Name = "korvet.table.history"
+
+// Value is the value of the setting Name.
+type Value struct {
+	History
+	// Follows is set if a retention.ms that is set on the topic also applies to the history.
+	Follows bool `json:"follows,omitempty"`
+}
 
 // History describes a table's rows below the log start.
 type History struct {

@@ -92,8 +92,7 @@ func previewSettings(q *request, r previewRequest) (preview settingsPreview, err
 
 // effectiveAfter validates a change, and returns the settings that would then apply.
 func (q *request) effectiveAfter(t *metadata.Topic, change map[string]*string) (topicconfig.Effective, error) {
-	wanted := map[string]string{}
-	maps.Copy(wanted, t.Configs)
+	wanted := q.Metadata.Schema().Chosen(t.Name, t.Configs)
 	for name, value := range change {
 		if value == nil {
 			delete(wanted, name)

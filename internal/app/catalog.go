@@ -35,6 +35,9 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 		Topic: func(ctx context.Context, id uuid.UUID) (*metadata.Topic, error) {
 			return h.current().store.Topics.TopicByID(ctx, id)
 		},
+		CheckUnprotected: func(ctx context.Context, id uuid.UUID) error {
+			return h.current().store.Topics.CheckUnprotected(ctx, id)
+		},
 	}
 	if needsCatalogGuard(&h.cfg) {
 		h.catalogGuard = &catalogGuard{namespace: h.cfg.Namespace, log: h.log.With(componentKey, "catalog")}

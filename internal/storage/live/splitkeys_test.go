@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
@@ -221,7 +222,7 @@ func TestATombstoneStaysWhileItHidesARowOfAnotherPartition(t *testing.T) {
 	k.expectEverywhere("a 2", "b 1")
 }
 
-func TestAllProcessesAgreeAfterAnEngineDeletesTheLatestRowOfAKey(t *testing.T) {
+func TestAllProcessesAgreeAfterAnEngineDeletesTheLatestRowOfAKeyPastTheCatalog(t *testing.T) {
 	k := newKeyed(t, 2)
 	k.put(0, "a", "old")
 	k.put(1, "a", "new")
@@ -230,8 +231,36 @@ func TestAllProcessesAgreeAfterAnEngineDeletesTheLatestRowOfAKey(t *testing.T) {
 	k.expectEverywhere("a new", "b new")
 
 	files, _ := k.Files(k.parts[1])
-	tabletest.DeletePositions(t, k.Opened(k.parts[1]), 1, files[0].Location, 0)
+	table := k.Opened(k.parts[1])
+	tx := tabletest.UncheckedTransaction(table, tabletest.State(t, table))
+	tabletest.RequireOK(t, tabletest.PositionDeletes(t, table, files[0], 0)(tx))
+	_, err := tx.Commit(t.Context())
+	tabletest.RequireOK(t, err)
 	k.expectEverywhere("a old", "b new")
+}
+
+func TestADeleteAfterWhichAnOldRowWouldReturnIsRefused(t *testing.T) {
+	k := newKeyed(t, 2)
+	k.put(0, "a", "old")
+	k.put(1, "a", "new")
+	k.put(1, "b", "new")
+	k.put(1, "c", "new")
+	k.copyAll(k.parts...)
+	table := k.Opened(k.parts[1])
+	older, _ := k.Files(k.parts[0])
+	newer, _ := k.Files(k.parts[1])
+
+	err := tabletest.Stage(t, table, tabletest.PositionDeletes(t, table, newer[0], 0)).Send()
+	if err == nil || !strings.Contains(err.Error(), "delete by key") {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	tabletest.DeletePositions(t, table, 1, newer[0].Location, 1)
+	k.expectEverywhere("a new", "c new")
+
+	byKey := tabletest.Stage(t, table,
+		tabletest.PositionDeletes(t, table, newer[0], 0), tabletest.PositionDeletes(t, table, older[0], 0))
+	tabletest.RequireOK(t, byKey.Send())
+	k.expectEverywhere("c new")
 }
 
 func TestAKeyKeepsOneRowIfTheOrderWithinAMillisecondIsCircular(t *testing.T) {

@@ -53,6 +53,8 @@ type Settings struct {
 	Live func() LiveTables
 	// Topic finds a table's topic, whose settings say which misfits its queries accept. It may be nil.
 	Topic func(context.Context, uuid.UUID) (*metadata.Topic, error)
+	// CheckUnprotected fails unless a topic's rows may be deleted. It may be nil.
+	CheckUnprotected func(context.Context, uuid.UUID) error
 	// Audit gets the commits and the refusals. It may be nil.
 	Audit *audit.Log
 }

@@ -136,6 +136,14 @@ func (c *Catalog) refuseCommits(entry metadata.Table) error {
 	return nil
 }
 
+// refuseDeletes returns nil if a table's topic is known not to be protected against deletion.
+func (c *Catalog) refuseDeletes(ctx context.Context, entry metadata.Table) error {
+	if c.settings.CheckUnprotected == nil {
+		return nil
+	}
+	return c.settings.CheckUnprotected(ctx, entry.TopicID)
+}
+
 // apply commits a change that the ACLs allow.
 func (c *Catalog) apply(q *call, tier *remote.Tier, entry metadata.Table, ch *change) (*tables.State, error) {
 	if err := c.refuseCommits(entry); err != nil {
@@ -146,7 +154,10 @@ func (c *Catalog) apply(q *call, tier *remote.Tier, entry metadata.Table, ch *ch
 	ctx, cancel := context.WithTimeout(q.r.Context(), c.settings.CommitTimeout)
 	defer cancel()
 	began := time.Now()
-	s, err := enginecommit.Apply(ctx, tier.Table(entry), c.turns, ch.Requirements, ch.Updates)
+	request := enginecommit.Request{
+		Requirements: ch.Requirements, Updates: ch.Updates, RefuseDeletes: c.refuseDeletes(ctx, entry),
+	}
+	s, err := enginecommit.Apply(ctx, tier.Table(entry), c.turns, request)
 	if err != nil {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) && errors.Is(err, chain.ErrConflict) {
 			err = fmt.Errorf("%w: validation exceeded korvet.storage.remote.catalog.commit-timeout: retry, which "+

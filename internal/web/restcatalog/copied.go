@@ -32,6 +32,9 @@ func (c *Catalog) prepareDelete(q *call) error {
 
 	// Those who cannot commit must not force copies, which leave small files.
 	refusal := c.refuseCommits(entry)
+	if refusal == nil {
+		refusal = c.refuseDeletes(ctx, entry)
+	}
 	switch {
 	case !access.Allows(acl.Delete, acl.Topic, entry.Topic):
 		refusal = errors.New("deleting rows needs the right DELETE on the topic " + entry.Topic)

@@ -24,6 +24,14 @@ const applyTries = 5
 // ApplyTimeout limits the writing of a validated commit. Apply may run this long after its context has ended.
 const ApplyTimeout = 25 * time.Second
 
+// Request is an engine's commit.
+type Request struct {
+	Requirements table.Requirements
+	Updates      table.Updates
+	// RefuseDeletes is the reason why the commit may not delete rows, or nil.
+	RefuseDeletes error
+}
+
 // Apply commits an engine's updates if they preserve the log: rows may be deleted or moved to other files, but not
 // inserted or changed. The effect is derived from the files before and after the commit, and must match its declared
 // operation. A commit that only korvet has overtaken, without touching its files, is replayed on the newest version.
@@ -31,13 +39,11 @@ const ApplyTimeout = 25 * time.Second
 //
 // After validate.ErrRefused or chain.ErrConflict, the commit was not applied; after the latter, the engine should
 // reload the table and retry. After any other error, the outcome is unknown.
-func Apply(
-	ctx context.Context, t *tables.Table, turns *validate.Turns, requirements table.Requirements, updates table.Updates,
-) (*tables.State, error) {
+func Apply(ctx context.Context, t *tables.Table, turns *validate.Turns, request Request) (*tables.State, error) {
 	var err error
 	for range applyTries {
 		var s *tables.State
-		s, err = apply(ctx, t, turns, requirements, updates)
+		s, err = apply(ctx, t, turns, request)
 		if err == nil {
 			return s, nil
 		}
@@ -52,9 +58,7 @@ func Apply(
 var errRaced = fmt.Errorf("%w", chain.ErrConflict)
 
 // apply makes one attempt on the newest state.
-func apply(
-	ctx context.Context, t *tables.Table, turns *validate.Turns, requirements table.Requirements, updates table.Updates,
-) (*tables.State, error) {
+func apply(ctx context.Context, t *tables.Table, turns *validate.Turns, request Request) (*tables.State, error) {
 	base, err := t.State(ctx)
 	if errors.Is(err, chain.ErrNoTable) {
 		return nil, err
@@ -65,6 +69,9 @@ func apply(
 
 	before := base.Metadata()
 	checks := validate.New(t, turns)
+	checks.RefuseDeletes = request.RefuseDeletes
+	requirements := request.Requirements
+	updates := request.Updates
 	sent := sentSnapshots(updates)
 	unmet := firstUnmet(before, requirements)
 	switch {

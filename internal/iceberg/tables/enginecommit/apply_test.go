@@ -160,7 +160,7 @@ func TestBranchMainDoesNotGoBack(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &u); err != nil {
 			t.Fatal(err)
 		}
-		_, err := enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20), nil, u)
+		_, err := enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20), enginecommit.Request{Updates: u})
 		return err
 	}
 	if err := tag(fmt.Sprintf(`[{"action":"set-snapshot-ref","ref-name":"audit","type":"tag","snapshot-id":%d}]`,
@@ -196,8 +196,9 @@ func TestStatisticsOfASnapshotThatIsRemoved(t *testing.T) {
 		if err := json.Unmarshal([]byte(strings.ReplaceAll(text, "L", tb.Chain.Location)), &u); err != nil {
 			t.Fatal(err)
 		}
+		sameTable := table.Requirements{table.AssertTableUUID(tabletest.State(t, tb).Metadata().TableUUID())}
 		if _, err := enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20),
-			table.Requirements{table.AssertTableUUID(tabletest.State(t, tb).Metadata().TableUUID())}, u); err != nil {
+			enginecommit.Request{Requirements: sameTable, Updates: u}); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

@@ -20,11 +20,12 @@ func TestRepeatedCommitIsNotAConflict(t *testing.T) {
 	parent, next := s.Snapshot(), *s.Metadata().CurrentSnapshot()
 	next.SnapshotID, next.ParentSnapshotID, next.SequenceNumber = 7, &parent, 2
 	for range 2 {
-		after, err := enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20),
-			table.Requirements{table.AssertRefSnapshotID("main", &parent)},
-			table.Updates{
+		after, err := enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20), enginecommit.Request{
+			Requirements: table.Requirements{table.AssertRefSnapshotID("main", &parent)},
+			Updates: table.Updates{
 				table.NewAddSnapshotUpdate(&next), table.NewSetSnapshotRefUpdate("main", 7, table.BranchRef, 0, 0, 0),
-			})
+			},
+		})
 		tabletest.RequireOK(t, err)
 		if after.Version() != s.Version()+1 {
 			t.Errorf("version %d, want %d", after.Version(), s.Version()+1)
@@ -45,7 +46,8 @@ func commitIf(t *testing.T, tb *tables.Table, requirements table.Requirements, u
 	if !ok {
 		t.Fatalf("malformed updates: %v", updates)
 	}
-	_, err := enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20), requirements, decoded)
+	_, err := enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20),
+		enginecommit.Request{Requirements: requirements, Updates: decoded})
 	return err
 }
 

@@ -90,7 +90,7 @@ func (r *replay) validate(ctx context.Context, s *tables.State) (err error) {
 	if _, _, err := r.plan.supersededIn(ctx, r.editor(s)); err != nil {
 		return asConflict(err)
 	}
-	return r.checks.CheckFiles(ctx, s.Metadata(), r.parent, r.sent)
+	return r.checks.CheckFiles(ctx, s, r.parent, r.sent)
 }
 
 // checkHistory returns a conflict unless only korvet has committed since the engine read the table.

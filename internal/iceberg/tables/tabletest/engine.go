@@ -43,7 +43,7 @@ func (c engineCatalog) CommitTable(
 		}
 	}
 
-	s, err := enginecommit.Apply(ctx, c.tb, c.turns, r, u)
+	s, err := enginecommit.Apply(ctx, c.tb, c.turns, enginecommit.Request{Requirements: r, Updates: u})
 	if err != nil {
 		return nil, "", err
 	}

@@ -70,7 +70,7 @@ func CommitJSON(t *testing.T, tb *tables.Table, updates ...any) error {
 		t.Fatal(err)
 	}
 
-	_, err = enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20), nil, u)
+	_, err = enginecommit.Apply(t.Context(), tb, validate.NewTurns(64<<20), enginecommit.Request{Updates: u})
 	return err
 }
 

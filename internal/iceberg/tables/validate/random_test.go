@@ -196,8 +196,8 @@ func TestRandomUpdatesKeepTheLog(t *testing.T) {
 				if json.Unmarshal(raw, &updates) != nil {
 					continue
 				}
-				if _, err = enginecommit.Apply(t.Context(), e.table, validate.NewTurns(64<<20), nil,
-					updates); err == nil {
+				if _, err = enginecommit.Apply(t.Context(), e.table, validate.NewTurns(64<<20),
+					enginecommit.Request{Updates: updates}); err == nil {
 					t.Logf("accepted %s", raw)
 					rows = e.checkAccepted(before, rows)
 					accepted++

@@ -10,12 +10,14 @@ import (
 )
 
 // Turns lets one engine commit at a time compare rows, so that memory and CPU use do not grow with the number of
-// engines. It also remembers which rows were found to match. All tables of a process share one, and it is safe for
-// concurrent use.
+// engines. It also remembers which rows were found to match, and which commits dropped unseen rows. All tables of a
+// process share one, and it is safe for concurrent use.
 type Turns struct {
 	bytes    int64
 	turn     *semaphore.Weighted
 	compared *swapCache
+
+	conflicts *conflicts
 }
 
 const (
@@ -26,7 +28,7 @@ const (
 
 // NewTurns returns a Turns whose comparisons use about the given bytes of memory.
 func NewTurns(bytes int64) *Turns {
-	return &Turns{bytes: bytes, turn: semaphore.NewWeighted(1), compared: newSwapCache()}
+	return &Turns{bytes: bytes, turn: semaphore.NewWeighted(1), compared: newSwapCache(), conflicts: newConflicts()}
 }
 
 // take waits for the turn. The caller ends it by calling done.

@@ -33,6 +33,9 @@ type Validator struct {
 	schemas schema.Source // may be nil
 	turns   *Turns
 
+	// RefuseDeletes is the reason why the commit may not delete rows, or nil.
+	RefuseDeletes error
+
 	totals map[int64]*snapshot.Counts
 }
 
@@ -51,8 +54,7 @@ func (v *Validator) CheckCommit(ctx context.Context, base *tables.State, after t
 	if err != nil || len(added) == 0 {
 		return err
 	}
-	before := base.Metadata()
-	return v.CheckFiles(ctx, before, before.CurrentSnapshot(), added)
+	return v.CheckFiles(ctx, base, base.Metadata().CurrentSnapshot(), added)
 }
 
 // CheckMetadata is the part of CheckCommit that reads no file. It returns the new snapshots, oldest first.
@@ -72,11 +74,13 @@ func (v *Validator) CheckMetadata(base *tables.State, after table.Metadata) ([]*
 	return added, validateEncoding(base, after)
 }
 
-// CheckFiles checks every added snapshot, since tags and time travel expose them all. Rows are compared with root,
-// which the first one follows, and not with the parent: PyIceberg rewrites by a delete followed by an append.
+// CheckFiles checks every added snapshot, of which there must be one, since tags and time travel expose them all. Rows
+// are compared with root, which the first one follows, and not with the parent: PyIceberg rewrites by a delete followed
+// by an append.
 func (v *Validator) CheckFiles(
-	ctx context.Context, before table.Metadata, root *table.Snapshot, added []*table.Snapshot,
+	ctx context.Context, base *tables.State, root *table.Snapshot, added []*table.Snapshot,
 ) error {
+	before := base.Metadata()
 	original, err := ReadFileSet(ctx, v.reader, root, nil)
 	if err != nil {
 		return fmt.Errorf("%w: the table cannot be read: %w", chain.ErrConflict, err)
@@ -84,6 +88,7 @@ func (v *Validator) CheckFiles(
 
 	v.totals = map[int64]*snapshot.Counts{}
 	parent := original
+	var compared *comparison
 	for _, s := range added {
 		set, err := ReadFileSet(ctx, v.reader, s, parent)
 		if err != nil {
@@ -92,7 +97,8 @@ func (v *Validator) CheckFiles(
 		if err := set.validateManifests(s, parent, before.DefaultPartitionSpec()); err != nil {
 			return err
 		}
-		if err := newComparison(v, before, original.Files, set.Files).check(ctx); err != nil {
+		compared = newComparison(v, before, original.Files, set.Files)
+		if err := compared.check(ctx); err != nil {
 			return err
 		}
 		if err := v.validateOperation(ctx, s, parent, set); err != nil {
@@ -107,7 +113,11 @@ func (v *Validator) CheckFiles(
 		v.totals[s.SnapshotID] = set.totals()
 		parent = set
 	}
-	return nil
+
+	if err := v.checkDeletes(ctx, base, original, parent); err != nil {
+		return err
+	}
+	return compared.checkSeen(ctx, before, original)
 }
 
 // validateOperation checks that only a delete or an overwrite removes rows. Incremental readers rely on the operation.
@@ -125,28 +135,36 @@ func (v *Validator) validateOperation(ctx context.Context, s *table.Snapshot, pa
 		return Refused("snapshot %d claims to append but removes %s", s.SnapshotID, removed[0].FilePath())
 	}
 
-	changed := map[int32]bool{}
-	for _, f := range append(removed, set.Without(parent)...) {
-		if operation != table.OpReplace && f.ContentType() != iceberg.EntryContentData {
+	if operation == table.OpReplace {
+		rows, err := v.countRemovedRows(ctx, parent, set)
+		if err == nil && rows > 0 {
+			return Refused("snapshot %d claims to replace files but removes %d rows", s.SnapshotID, rows)
+		}
+		return err
+	}
+
+	for _, f := range set.Without(parent) {
+		if f.ContentType() != iceberg.EntryContentData {
 			return Refused("snapshot %d claims to append but deletes rows with %s", s.SnapshotID, f.FilePath())
 		}
+	}
+	return nil
+}
+
+// countRemovedRows returns how many fewer rows readers see in one set of files than in another.
+func (v *Validator) countRemovedRows(ctx context.Context, before, after *FileSet) (int64, error) {
+	changed := map[int32]bool{}
+	for _, f := range append(before.Without(after), after.Without(before)...) {
 		partition, _ := manifest.PartitionOf(f)
 		changed[partition] = true
 	}
 
-	if operation != table.OpReplace {
-		return nil
-	}
-
-	was, err := v.countRows(ctx, parent, changed)
+	was, err := v.countRows(ctx, before, changed)
 	if err != nil {
-		return ClassifyReadError(err)
+		return 0, ClassifyReadError(err)
 	}
-	is, err := v.countRows(ctx, set, changed)
-	if err == nil && is < was {
-		return Refused("snapshot %d claims to replace files but removes %d rows", s.SnapshotID, was-is)
-	}
-	return ClassifyReadError(err)
+	is, err := v.countRows(ctx, after, changed)
+	return was - is, ClassifyReadError(err)
 }
 
 // countRows counts the rows that readers see in some partitions.

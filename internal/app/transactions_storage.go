@@ -2,9 +2,7 @@ package app
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 
 	"github.com/redis/rueidis"
 
@@ -27,17 +25,7 @@ func (p *parts) recordsClient() rueidis.Client {
 }
 
 func (s transactionStorage) Timeline(ctx context.Context) (string, error) {
-	ofMetadata, err := redisconn.Timeline(ctx, s.redis)
-	if err != nil {
-		return "", err
-	}
-	ofRecords, err := redisconn.Timeline(ctx, s.recordsClient())
-	if err != nil {
-		return "", err
-	}
-
-	sum := sha256.Sum256([]byte(ofMetadata + " " + ofRecords))
-	return fmt.Sprintf("%x", sum[:8]), nil
+	return redisconn.JointTimeline(ctx, s.redis, s.recordsClient())
 }
 
 func (s transactionStorage) Reach(ctx context.Context, participants txn.Participants) error {

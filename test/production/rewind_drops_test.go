@@ -197,7 +197,7 @@ func TestADeletedTopicKeepsWhatItHasTakenWhileTheStoreWasDown(t *testing.T) {
 	r.Brokers[0].Kill9()
 	label := r.label()
 	r.must(os.Remove(label))
-	r.Redis.Restart()
+	r.restartRedisUnnoticed()
 	r.Brokers[0].Restart()
 	job.Produce(t, 200)
 	r.must(os.WriteFile(label, nil, 0o600))

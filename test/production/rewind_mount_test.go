@@ -49,14 +49,12 @@ func TestAStoreThatIsMountedLateIsComparedWithRedis(t *testing.T) {
 				r.must(os.RemoveAll(r.label()))
 			}
 			mount := r.unmount()
-			b.Restart()
-			awaitPage(t, b, "/readyz", "cannot be compared", true)
+			r.expectWaitForStore(b)
 			awaitLog(t, b, "lacks this cluster's data")
-			meanwhile := r.topic("meanwhile", 1, tierOn, lag)
 
 			mount()
-			awaitLog(t, b, "has been compared")
-			r.continues(known, forgotten, meanwhile)
+			b.AwaitReady()
+			r.continues(known, forgotten)
 		})
 	}
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
-// rewindWithoutStore starts the broker again on Redis's snapshot, while the store fails. The result ends that outage,
-// and waits until Redis has caught up.
+// rewindWithoutStore starts the broker again after an unnoticed rewind, while the store fails. The result ends that
+// outage, and waits until Redis has caught up.
 func (r *rewindRig) rewindWithoutStore() (catchUp func()) {
 	b := r.Brokers[0]
 	b.Kill9()
 	hidden := r.tier + "/korvet"
 	r.must(os.Rename(hidden, hidden+".away"))
 	r.must(os.Symlink(hidden, hidden)) // a loop, which fails every request
-	r.Redis.Restart()
+	r.restartRedisUnnoticed()
 	b.Restart()
 
 	awaitLog := func(text string) {

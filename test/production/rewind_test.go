@@ -343,7 +343,6 @@ func TestAForgottenTableWaitsForAStoreThatIsDown(t *testing.T) {
 	r.continues(tiered, created)
 }
 
-// A broker that starts while the store is down cannot know what Redis has forgotten.
 func TestTablesThatConflictWithLaterRecordsAreKeptAndReported(t *testing.T) {
 	r := startRewindRig(t, harness.Profile{})
 	b, tiered := r.Brokers[0], r.topic("tiered", 1)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -121,29 +122,34 @@ func startProxy(t *testing.T, o operator) string {
 	return address
 }
 
-// readNatively requires that a new connection to a proxy finds records in a primary.
-func readNatively(t *testing.T, address string) error {
+// readNatively requires that a new connection to a proxy finds records with a reader's URI, and none without a login.
+func readNatively(t *testing.T, address, reader string) error {
+	login, err := redisconn.ParseURI(reader)
+	must(t, err)
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		return err
 	}
 	session := redisconn.NewSession(conn, conn)
 	defer session.Close()
-	replies, err := session.Call(t.Context(), waitLimit, []string{"XLEN", "korvet:storage:local:events:0"})
-	if err == nil {
-		err = replies[0].Err()
-	}
+
+	count := []string{"XLEN", "korvet:storage:local:events:0"}
+	replies, err := session.Call(t.Context(), waitLimit, count)
 	if err != nil {
 		return err
 	}
-	if replies[0].Int == 0 {
-		return errors.New("the stream is empty")
+	if err := contains(replies[0].Str, "NOAUTH"); err != nil {
+		return err
 	}
-	replies, err = session.Call(t.Context(), waitLimit, []string{"INFO", "replication"})
+
+	replies, err = session.Call(t.Context(), waitLimit, []string{"AUTH", login.Username, login.Password}, count, []string{"HELLO", "2"})
 	if err != nil {
 		return err
 	}
-	return contains(string(replies[0].Str), "role:master")
+	if replies[1].Int == 0 {
+		return fmt.Errorf("the reader finds no records: %v", replies)
+	}
+	return contains(fmt.Sprint(replies[2].Elems), "master")
 }
 
 func TestAnOperatorFollowsAnOutageAndEndsIt(t *testing.T) {
@@ -159,6 +165,7 @@ func TestAnOperatorFollowsAnOutageAndEndsIt(t *testing.T) {
 	o := onMachine(t, survivor)
 	elsewhere := o.with(p.Settings...).with("--korvet.redis.data-dir=" + t.TempDir())
 	proxy := startProxy(t, elsewhere)
+	reader := regexp.MustCompile(`redis://reader\S+`).FindString(o.expect("redis create-reader shipping", 0))
 
 	t.Log("all machines run")
 	const survives = "survives the loss of any one machine"
@@ -167,7 +174,7 @@ func TestAnOperatorFollowsAnOutageAndEndsIt(t *testing.T) {
 	awaitPage(t, survivor, "/metrics", "korvet_peers_primary_up 1", "korvet_peers_tolerated_failures 1",
 		role(first, "primary"), role(second, "follower"), "korvet_peers_member_lag_bytes{", "korvet_peers_election{reason=")
 	awaitPage(t, survivor, "/", `id="members"`, survives)
-	eventually(t, func() error { return readNatively(t, proxy) })
+	eventually(t, func() error { return readNatively(t, proxy, reader) })
 	o.expect("cluster elect", 1, "there is nothing to elect")
 	o.expect("cluster elect --accept-data-loss", 1, "nothing was changed")
 
@@ -185,7 +192,7 @@ func TestAnOperatorFollowsAnOutageAndEndsIt(t *testing.T) {
 	requireFittingAdvice(t, operator{t, []string{"-b", survivor.Addr}}.expect("doctor --timeout 3s", 1, minority))
 	awaitPage(t, survivor, "/metrics", "korvet_peers_primary_up 0", "korvet_peers_tolerated_failures 0", role(first, "unreachable"))
 	awaitPage(t, survivor, "/", `id="stopped"`, minority)
-	must(t, contains(fmt.Sprint(readNatively(t, proxy)), "the cluster has no usable primary"))
+	must(t, contains(fmt.Sprint(readNatively(t, proxy, reader)), "the cluster has no usable primary"))
 	o.expect("cluster elect --accept-data-loss", 1, "needs most of the members")
 
 	t.Log("only an operator can elect")
@@ -196,7 +203,7 @@ func TestAnOperatorFollowsAnOutageAndEndsIt(t *testing.T) {
 	first.Launch()
 	status = p.AwaitHealthy()
 	recheck(t, p.Seeds(), "events", run)
-	eventually(t, func() error { return readNatively(t, proxy) })
+	eventually(t, func() error { return readNatively(t, proxy, reader) })
 	eventually(t, func() error {
 		return contains(first.Logs()+second.Logs()+survivor.Logs(), `"korvet cluster elect" action=elect object_type=cluster outcome=ok`)
 	})

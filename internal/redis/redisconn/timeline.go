@@ -3,6 +3,7 @@ package redisconn
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 
 	"github.com/redis/rueidis"
@@ -36,6 +37,21 @@ func Timeline(ctx context.Context, c rueidis.Client) (string, error) {
 	name = cmp.Or(name, servers)
 	own.timeline.Store(&knownTimeline{servers, name})
 	return name, nil
+}
+
+// JointTimeline returns a short name that changes with the Timeline of either Redis. Both clients may be the same.
+func JointTimeline(ctx context.Context, metadata, records rueidis.Client) (string, error) {
+	ofMetadata, err := Timeline(ctx, metadata)
+	if err != nil {
+		return "", err
+	}
+	ofRecords, err := Timeline(ctx, records)
+	if err != nil {
+		return "", err
+	}
+
+	sum := sha256.Sum256([]byte(ofMetadata + " " + ofRecords))
+	return fmt.Sprintf("%x", sum[:8]), nil
 }
 
 // identifyAll connects to the primaries that have not been used yet, so that their first use does not look like a

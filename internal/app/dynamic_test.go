@@ -68,7 +68,7 @@ func TestSettingsOfAllBrokersReachEachOfThemAndSurviveARestart(t *testing.T) {
 func TestConnectionLimitsChangeWhileTheBrokerRuns(t *testing.T) {
 	c, values, err := config.Load(config.Sources{NoFile: true, Flags: []string{
 		"--korvet.broker.host=127.0.0.1", "--korvet.broker.port=0", "--korvet.http.host=127.0.0.1",
-		"--korvet.http.port=0",
+		"--korvet.http.port=0", "--korvet.redis.allow-volatile=true",
 		"--korvet.redis.uri=" + redistest.Start(t).URI(),
 	}})
 	if err != nil {

@@ -62,6 +62,9 @@ func (h home) command(args ...string) *exec.Cmd {
 	cmd.Dir = h.dir
 	cmd.Env = []string{asKorvet + "=1", "PATH=" + os.Getenv("PATH"), "HOME=" + h.dir,
 		"XDG_DATA_HOME=" + filepath.Join(h.dir, "data"), "XDG_CACHE_HOME=" + filepath.Join(h.dir, "cache")}
+	if slices.Index(args, "server") == 0 && !slices.Contains(args, "--ephemeral") {
+		cmd.Env = append(cmd.Env, "KORVET_REDIS_ALLOW_VOLATILE=true") // A test's Redis has no persistence.
+	}
 	cmd.Env = append(cmd.Env, h.vars...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	return cmd

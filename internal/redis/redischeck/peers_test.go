@@ -16,6 +16,7 @@ func TestAdviceFitsAReplicatedCluster(t *testing.T) {
 	})
 	for check, cure := range map[string]string{
 		"replicas": "bring the members back", "maxmemory": "korvet.redis.child-maxmemory", "timeout": "restart korvet",
+		"users": "korvet redis create-reader",
 	} {
 		if f := found[check]; f.Level != Warning || !strings.Contains(f.Cure, cure) {
 			t.Errorf("%s: %+v, want a warning with %q", check, f, cure)

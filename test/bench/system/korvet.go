@@ -60,6 +60,9 @@ func (k *Korvet) start(ctx context.Context) error {
 		fmt.Sprintf("--korvet.http.port=%d", k.HTTPPort),
 		"--korvet.redis.uri=" + k.Redis.URI(),
 	}, k.TLS.korvetSettings()...)
+	if !k.Previous {
+		args = append(args, "--korvet.redis.allow-volatile=true")
+	}
 	if k.Layout == "shared" {
 		args = append(args, "--korvet.storage.remote.path=file://"+k.Dir)
 	}

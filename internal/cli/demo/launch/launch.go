@@ -91,7 +91,8 @@ func (o *Options) brokerOptions(e *process.Env) (app.Options, error) {
 		duckDBSetting(e),
 	}
 	if o.RedisURI != "" {
-		settings = append(settings, "korvet.redis.uri="+o.RedisURI, "korvet.broker.id="+BrokerID)
+		settings = append(settings, "korvet.redis.uri="+o.RedisURI, "korvet.broker.id="+BrokerID,
+			"korvet.redis.allow-volatile=true") // Its traffic is made up.
 	} else {
 		dir, err := filepath.Abs(o.DataDir)
 		if err != nil {

@@ -22,7 +22,8 @@ USER 10001:10001
 WORKDIR /var/lib/korvet
 # That Redis keeps its data below HOME.
 ENV HOME=/var/lib/korvet
-# With this, a server answers the health check, and "server --ephemeral" listens on all addresses.
+# With this, a server answers the health check and listens on all addresses. It then needs logins,
+# KORVET_ALLOW_ANONYMOUS=true or --ephemeral.
 ENV KORVET_IN_CONTAINER=true
 VOLUME /var/lib/korvet
 EXPOSE 9092 9093 8080

@@ -14,7 +14,7 @@ services:
       KORVET_BROKER_LISTENERS_0_PORT: "19092"
       KORVET_BROKER_LISTENERS_0_ADVERTISED_HOST: korvet
       KORVET_POSTGRES_PORT: "5433"
-      KORVET_CONSOLE_ALLOW_REMOTE: "true" # a published port does not connect from loopback
+      KORVET_ALLOW_ANONYMOUS: "true" # add logins before you publish a port beyond 127.0.0.1
       KORVET_SQL_ENABLED: "true" # also on Linux before 6.7, which cannot fully confine a query; remove it if you open the port
       KORVET_REDIS_URI: redis://redis:6379
       KORVET_STORAGE_REMOTE_PATH: s3://korvet/tables

@@ -67,7 +67,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	}
 
 	b := &Broker{process: p, ready: make(chan struct{})}
-	b.ports = &ports{process: b.process, clients: newKafkaClients()}
+	b.ports = &ports{process: b.process}
 	b.objectStore = &storeHealth{process: b.process}
 	b.lossCheck = &lossCheck{cfg: &b.cfg}
 	b.health = health{process: b.process, objectStore: b.objectStore, current: b.current}

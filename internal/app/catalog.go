@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"net"
 	"time"
 
 	"github.com/google/uuid"
@@ -45,15 +44,11 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	}
 	if h.cfg.AuthenticatesHTTP() {
 		s.Token = "" // web.Auth accepts it among the other credentials
-	} else if addr := h.ports.httpAddr(); catalogExposed(&s, addr.IP) {
-		h.log.Warn("the Iceberg catalog accepts commits without a token from anyone who can reach it: set "+
-			"korvet.storage.remote.catalog.token or korvet.storage.remote.catalog.read-only, "+
-			"or bind korvet.http.host to loopback", "address", addr.String())
 	}
 
 	log := limitRepeats(h.log.With(componentKey, "catalog")) // a polling client repeats its failure
 	h.policy = filePolicy{
-		cfg: &h.cfg, listeners: h.ports.kafka, clients: h.ports.clients,
+		cfg: &h.cfg, listeners: h.ports.kafka,
 		alwaysServed: func(ctx context.Context) bool { return h.current().hasAlwaysServed(ctx) },
 		stamp:        func(user string) (string, error) { return a.users.Load().Stamp(user) }, // It is set before the tier.
 	}
@@ -71,7 +66,6 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	o.ServedCatalog = restcatalog.Observe(catalog.Served(h.files), h.metrics.Catalog)
 	if servesFiles(&h.cfg) {
 		o.Files = h.files
-		h.noteOpenFiles()
 	}
 }
 
@@ -84,15 +78,6 @@ func (h *httpService) shareServedSecret(ctx context.Context, proposed string) (s
 	return metadata.ShareServedSecret(ctx, h.current().redis, h.cfg.Namespace, proposed)
 }
 
-// noteOpenFiles tells an operator who has protected only the Kafka port with a firewall that this is not enough.
-func (h *httpService) noteOpenFiles() {
-	anonymous := !h.cfg.AuthenticatesHTTP() && h.cfg.Storage.Remote.Catalog.Token == ""
-	if addr := h.ports.httpAddr(); anonymous && !addr.IP.IsLoopback() {
-		h.log.Info("the HTTP port can serve the tables' rows without a login, at the addresses of the Kafka listeners: "+
-			"to restrict that, set korvet.storage.remote.catalog.token", "address", addr.String())
-	}
-}
-
 // runCatalog starts the catalog's background work. If there is a guard, it returns after its first check, which must
 // precede the worker's report that it is ready.
 func (h *httpService) runCatalog(ctx context.Context, redis rueidis.Client) {
@@ -103,11 +88,6 @@ func (h *httpService) runCatalog(ctx context.Context, redis rueidis.Client) {
 		g.check(ctx, redis)
 		h.running.Go(func() { g.run(ctx, redis) })
 	}
-}
-
-// catalogExposed reports whether other machines can commit to a catalog that listens on ip without authenticating.
-func catalogExposed(s *restcatalog.Settings, ip net.IP) bool {
-	return s.Token == "" && !s.ReadOnly && !ip.IsLoopback()
 }
 
 // tableChanged makes this broker's consumers see an engine's commit immediately. It also reports the topic as active,

@@ -20,15 +20,11 @@ import (
 const revocableLifetime = 12 * time.Hour
 
 var (
-	errFilesOff       = errors.New("korvet.storage.remote.catalog.serve-files is false")
-	errFilesOfWorker  = errors.New("this process is a storage worker: use a broker's HTTP port")
-	errFilesForToken  = errors.New("the catalog's token gives no access to records: log in as a user")
-	errFilesInBrowser = errors.New("without authentication, a browser must name the broker by its IP address")
-	errFilesNoRoute   = errors.New("no Kafka listener would accept it at this address and with this login: " +
+	errFilesOff      = errors.New("korvet.storage.remote.catalog.serve-files is false")
+	errFilesOfWorker = errors.New("this process is a storage worker: use a broker's HTTP port")
+	errFilesForToken = errors.New("the catalog's token gives no access to records: log in as a user")
+	errFilesNoRoute  = errors.New("no Kafka listener would accept it at this address and with this login: " +
 		"see korvet.broker.host and the listeners' authentication")
-	errFilesAfterUpgrade = errors.New("this cluster began on a release that did not serve these tables, so it serves only " +
-		"machines that have connected to its Kafka port: to serve all that reach the HTTP port, " +
-		"set korvet.storage.remote.catalog.serve-files=always")
 	errBucketAfterUpgrade = errors.New("this cluster began on a release that did not serve a bucket, whose tables can hold " +
 		"rows that have left their topics: to open them to those who may read a topic, " +
 		"set korvet.storage.remote.catalog.serve-files=always")
@@ -39,7 +35,6 @@ var (
 type filePolicy struct {
 	cfg       *config.Config
 	listeners []kafkaListener
-	clients   kafkaClients
 	// alwaysServed reports whether the cluster has served its tables from its first start.
 	alwaysServed func(context.Context) bool
 	// stamp is users.Store.Stamp.
@@ -63,8 +58,6 @@ func (p filePolicy) login(principal security.Principal) (tablefiles.Login, error
 
 // admit implements tablefiles.Settings.Admit.
 func (p filePolicy) admit(r *http.Request) error {
-	hasLogin := p.cfg.AuthenticatesHTTP()
-	consoleIsOpen := p.cfg.Console.Enabled && (hasLogin || p.cfg.Console.AllowRemote)
 	accepts := func(l kafkaListener) bool { return reaches(r, l) && p.couldLogIn(r, l) }
 
 	switch {
@@ -74,14 +67,10 @@ func (p filePolicy) admit(r *http.Request) error {
 		return errFilesOfWorker
 	case security.CallerFrom(r.Context()).Principal == security.User(web.SharedTokenUser):
 		return errFilesForToken
-	case !hasLogin && endpoint.MayBeRebound(r):
-		return errFilesInBrowser
-	case !consoleIsOpen && !slices.ContainsFunc(p.listeners, accepts):
+	case !p.cfg.Console.Enabled && !slices.ContainsFunc(p.listeners, accepts):
 		return errFilesNoRoute
 	case p.needsConsent(r.Context()):
 		return errBucketAfterUpgrade
-	case !consoleIsOpen && p.mayBypassFirewall(r):
-		return errFilesAfterUpgrade
 	}
 	return nil
 }
@@ -92,13 +81,6 @@ func (p filePolicy) needsConsent(ctx context.Context) bool {
 	remote := &p.cfg.Storage.Remote
 	inBucket := remote.Path != "" && !tablefiles.InDirectory(remote.Path)
 	return inBucket && remote.Catalog.ServeFiles != "always" && !p.alwaysServed(ctx)
-}
-
-// mayBypassFirewall reports whether the operator may rely on a request's machine not reaching the Kafka port.
-func (p filePolicy) mayBypassFirewall(r *http.Request) bool {
-	serve := p.cfg.Storage.Remote.Catalog.ServeFiles
-	allowed := serve == "always" || serve == "true" || p.clients.include(r)
-	return !allowed && !p.alwaysServed(r.Context())
 }
 
 // reaches reports whether a listener is bound to an address that the client of a request can connect to.

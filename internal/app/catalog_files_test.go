@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -27,24 +26,20 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 	const sasl, noConsole = "--korvet.broker.sasl.enabled=true", "--korvet.console.enabled=false"
 	const serveFiles = "--korvet.storage.remote.catalog.serve-files="
 	const directory, bucket = "--korvet.storage.remote.path=file:///tier", "--korvet.storage.remote.path=s3://lake/tier"
-	const client, stranger = "192.0.2.8", "192.0.2.9"
 	for name, c := range map[string]struct {
 		kafka, http  string // where Kafka is bound, and where the request has arrived
 		flags        []string
 		header, user string
 		mutualTLS    bool
 		upgraded     bool
-		from         string
 		want         error
 	}{
-		"by default":                {kafka: anywhere, http: public, header: "Via"},
-		"at Kafka's address":        {kafka: public, http: public},
-		"on Kafka's machine":        {kafka: public, http: loopback},
-		"Kafka on loopback":         {kafka: loopback, http: public, want: errFilesNoRoute},
-		"Kafka on another network":  {kafka: "192.0.2.2", http: public, want: errFilesNoRoute},
-		"a proxy for HTTP alone":    {kafka: loopback, http: loopback, header: "Via", want: errFilesNoRoute},
-		"an open console":           {kafka: loopback, http: public, flags: []string{"--korvet.console.allow-remote=true"}},
-		"a page of another site":    {kafka: anywhere, http: loopback, header: "Accept-Language", want: errFilesInBrowser},
+		"by default":                {kafka: loopback, http: public, header: "Via"},
+		"at Kafka's address":        {kafka: public, http: public, flags: []string{noConsole}},
+		"on Kafka's machine":        {kafka: public, http: loopback, flags: []string{noConsole}},
+		"Kafka on loopback":         {kafka: loopback, http: public, flags: []string{noConsole}, want: errFilesNoRoute},
+		"Kafka on another network":  {kafka: "192.0.2.2", http: public, flags: []string{noConsole}, want: errFilesNoRoute},
+		"a proxy for HTTP alone":    {kafka: loopback, http: loopback, header: "Via", flags: []string{noConsole}, want: errFilesNoRoute},
 		"a user of the console":     {kafka: loopback, http: public, flags: []string{sasl}, user: "ann"},
 		"the shared token":          {kafka: anywhere, flags: []string{sasl}, user: "catalog-token", want: errFilesForToken},
 		"a certificate for HTTP":    {kafka: anywhere, flags: []string{sasl, noConsole}, user: "CN=a", want: errFilesNoRoute},
@@ -52,10 +47,6 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 		"turned off":                {flags: []string{serveFiles + "false"}, want: errFilesOff},
 		"a worker":                  {flags: []string{"--korvet.broker.enabled=false"}, want: errFilesOfWorker},
 
-		"upgraded":                    {kafka: anywhere, upgraded: true, want: errFilesAfterUpgrade},
-		"upgraded, a Kafka client":    {kafka: anywhere, upgraded: true, from: client},
-		"upgraded, the same machine":  {kafka: anywhere, upgraded: true, from: loopback},
-		"upgraded, through a proxy":   {kafka: anywhere, upgraded: true, from: client, header: "Via", want: errFilesAfterUpgrade},
 		"upgraded, a user":            {kafka: anywhere, upgraded: true, flags: []string{sasl}, user: "ann"},
 		"upgraded, turned on":         {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "always", bucket}},
 		"upgraded, true, a directory": {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", directory}},
@@ -74,13 +65,11 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 		ctx = security.WithCaller(ctx, security.Caller{Principal: security.User(c.user)})
 		r := httptest.NewRequestWithContext(ctx, http.MethodGet, "http://broker/", nil)
 		r.Header.Set(c.header, "1")
-		r.RemoteAddr = cmp.Or(c.from, stranger) + ":2000"
 
 		policy := filePolicy{
-			cfg: cfg, listeners: []kafkaListener{listener}, clients: newKafkaClients(),
+			cfg: cfg, listeners: []kafkaListener{listener},
 			alwaysServed: func(context.Context) bool { return !c.upgraded },
 		}
-		policy.clients.add(client + ":1000")
 		if err := policy.admit(r); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}

@@ -1,28 +1,10 @@
 package app
 
 import (
-	"net"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/web/restcatalog"
 )
-
-func TestCatalogIsExposedOnlyIfWritableWithoutTokenBeyondLoopback(t *testing.T) {
-	for _, c := range []struct {
-		ip       string
-		settings restcatalog.Settings
-		want     bool
-	}{
-		{ip: "::", want: true}, {ip: "192.0.2.1", want: true}, {ip: "127.0.0.1"}, {ip: "::1"},
-		{ip: "::", settings: restcatalog.Settings{Token: "t"}},
-		{ip: "::", settings: restcatalog.Settings{ReadOnly: true}},
-	} {
-		if got := catalogExposed(&c.settings, net.ParseIP(c.ip)); got != c.want {
-			t.Errorf("%+v: got %t", c, got)
-		}
-	}
-}
 
 func TestVendedSettingsHaveTheEffectiveRegionAndNoPassword(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")

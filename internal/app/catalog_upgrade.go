@@ -2,28 +2,18 @@ package app
 
 import (
 	"context"
-	"net"
-	"net/http"
-	"net/netip"
 	"strings"
 
-	lru "github.com/hashicorp/golang-lru/v2"
-
-	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
-// This file keeps an upgrade from opening rows. Before 0.6.0 the HTTP port gave no rows to other machines, and 0.6.0
-// gave none from a bucket, so a firewall may protect the Kafka port alone. See
-// docs/adr/served-tables.md#who-gets-credentials.
+// This file keeps an upgrade from opening rows. Up to 0.6.0 the HTTP port gave none from a bucket, whose history and old
+// snapshots only the holders of its keys could read. See docs/adr/served-tables.md#who-gets-credentials.
 
 // allStoresMark is the content of the file that stands for metadata.ServedAllStores. 0.6.0 has left that file empty.
 const allStoresMark = "all stores\n"
-
-// maxKafkaClients is how many addresses a broker remembers.
-const maxKafkaClients = 10_000
 
 // hasAlwaysServed reports whether the cluster has served its tables from its first start. It is false if that is
 // unknown. It records the fact in the store, where it outlasts the loss of Redis and a move to a bucket.
@@ -77,41 +67,4 @@ func (p *parts) servedInStore(ctx context.Context) metadata.Served {
 // alwaysServedFile lies beside the store's label, so that a move takes it along.
 func (p *parts) alwaysServedFile() string {
 	return p.tier.NamespaceFolder() + recoveryfile.LabelFolder + "/" + p.store.Cluster.ID() + ".served"
-}
-
-// kafkaClients remembers which addresses have reached a Kafka port. It is safe for concurrent use.
-type kafkaClients struct {
-	addresses *lru.Cache[netip.Addr, struct{}]
-}
-
-func newKafkaClients() kafkaClients {
-	addresses, _ := lru.New[netip.Addr, struct{}](maxKafkaClients) // It fails only without a size.
-	return kafkaClients{addresses}
-}
-
-func (c kafkaClients) add(address string) { c.addresses.Add(ipOf(address), struct{}{}) }
-
-// include reports whether a request comes straight from a Kafka client's machine, or from the broker's own.
-func (c kafkaClients) include(r *http.Request) bool {
-	ip := ipOf(r.RemoteAddr)
-	return !endpoint.IsProxied(r) && (ip.IsLoopback() || c.addresses.Contains(ip))
-}
-
-func ipOf(address string) netip.Addr {
-	parsed, _ := netip.ParseAddrPort(address) // It is a TCP socket's.
-	return parsed.Addr().Unmap()
-}
-
-// recordingListener adds the connections that it accepts to kafkaClients.
-type recordingListener struct {
-	net.Listener
-	clients kafkaClients
-}
-
-func (l recordingListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	if err == nil {
-		l.clients.add(conn.RemoteAddr().String())
-	}
-	return conn, err
 }

@@ -32,21 +32,13 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 
 	c := &h.cfg
 	o := console.Options{
-		Version: h.opt.Version, Auth: auth, AllowRemote: c.Console.AllowRemote,
-		Hosts:   c.Console.Hosts(),
+		Version: h.opt.Version, Auth: auth,
 		Catalog: c.Storage.Remote.Catalog.Enabled, CatalogToken: c.Storage.Remote.Catalog.Token != "",
 		ServesFiles: servesFiles(c),
 		MaxReads:    max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
 		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
 		SQL: h.queries, RefuseSQL: h.refuseSQL, Postgres: h.postgresPort(),
 		EventBytes: int64(c.Memory.Budget / eventsShare), Audit: h.audit,
-	}
-	for _, l := range h.ports.kafka {
-		o.Hosts = append(o.Hosts, l.AdvertisedHost)
-	}
-	if o.AllowRemote && auth == nil {
-		h.log.Warn("korvet.console.allow-remote is set without authentication: " +
-			"anyone who reaches the HTTP port can read and delete topics")
 	}
 	address := url.URL{Scheme: "http", Host: localAddress(h.ports.http), Path: "/"}
 	if c.HTTP.TLS.Enabled {

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"os"
 	"sync"
 	"sync/atomic"
 
@@ -41,7 +42,7 @@ type httpService struct {
 // start begins to answer the health checks and to serve the manual, which need nothing from the data directory.
 func (h *httpService) start(a *authentication) {
 	docs := docsite.Handler(manual.Builtin, h.servesConsole())
-	h.server = web.New(h.withProgress(h.state.list), docs, a.logins.httpErrorLog())
+	h.server = web.New(h.guard(), h.withProgress(h.state.list), docs, a.logins.httpErrorLog())
 	h.running.Go(func() {
 		if err := h.server.Serve(h.ports.http); err != nil {
 			h.fail(err)
@@ -55,6 +56,28 @@ func (h *httpService) start(a *authentication) {
 			}
 		})
 	}
+}
+
+// guard returns the check that every request to the port must pass.
+func (h *httpService) guard() web.Guard {
+	g := web.Guard{
+		Hosts:     h.cfg.HTTP.Hosts(),
+		IsExposed: !h.ports.httpAddr().IP.IsLoopback(),
+		OnlyLocal: !h.cfg.AuthenticatesHTTP() && !h.cfg.AllowAnonymous,
+		Audit:     h.audit,
+	}
+	for _, l := range h.cfg.Broker.Listeners() {
+		g.Hosts = append(g.Hosts, l.AdvertisedHost)
+	}
+	if hostname, err := os.Hostname(); err == nil {
+		g.Hosts = append(g.Hosts, hostname)
+	}
+	g.Hosts = append(g.Hosts, h.cfg.HTTP.Host)
+
+	if certificate := h.ports.certificates[web.ListenerName]; certificate != nil {
+		g.Certificate = certificate.Leaf
+	}
+	return g
 }
 
 func (h *httpService) serveContainerCheck() error {

@@ -5,18 +5,16 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"syscall"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/location"
 )
 
 // listen opens a listener. setting is the name of the port's setting, for messages.
 func listen(setting, host string, port int) (net.Listener, error) {
-	bind := host
-	if location.IsWildcard(host) {
-		bind = "" // all addresses of both families: clients may resolve localhost to either
-	}
-	l, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(port)))
+	l, err := bind(host, port)
 	switch {
 	case err == nil:
 		return l, nil
@@ -28,12 +26,22 @@ func listen(setting, host string, port int) (net.Listener, error) {
 	return nil, fmt.Errorf("listen on %s=%d: %w", setting, port, err)
 }
 
+func bind(host string, port int) (net.Listener, error) {
+	switch {
+	case location.IsWildcard(host):
+		host = "" // all addresses of both families: clients may resolve localhost to either
+	case strings.EqualFold(host, config.LoopbackHost):
+		return bindLoopback(port)
+	}
+	return net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+}
+
 func portOf(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 
 // localAddress returns the host:port at which programs on this machine reach a listener.
 func localAddress(l net.Listener) string {
 	a := l.Addr().(*net.TCPAddr)
-	if a.IP.IsUnspecified() {
+	if a.IP.IsUnspecified() || isLocalhost(l) {
 		return net.JoinHostPort("localhost", strconv.Itoa(a.Port))
 	}
 	return a.String()

@@ -33,7 +33,6 @@ func listenerLabel(name string) string { return cmp.Or(name, "default") }
 type ports struct {
 	*process
 	kafka        []kafkaListener // the default listener first; empty in a standalone worker
-	clients      kafkaClients
 	http         net.Listener
 	postgres     net.Listener                 // nil if the port is off
 	certificates map[string]*tlsconfig.Server // by listener name
@@ -41,6 +40,9 @@ type ports struct {
 
 // open opens every port. After an error the caller closes them.
 func (p *ports) open() (err error) {
+	if err := p.cfg.CheckExposure(); err != nil {
+		return err
+	}
 	p.certificates, err = loadCertificates(&p.cfg)
 	if err != nil {
 		return err
@@ -124,7 +126,7 @@ func (p *ports) serveKafka(ctx context.Context, l kafkaListener, kafka *server.S
 			"because the broker advertises localhost: set korvet.broker.advertised-host")
 	}
 	served := &server.Listener{
-		Listener: recordingListener{l.socket, p.clients}, Name: l.Name,
+		Listener: l.socket, Name: l.Name,
 		Mechanisms: auth.mechanisms(l.SASL), SubjectRules: auth.subjects, OnLogin: auth.logins.record,
 	}
 	if l.TLS.Enabled {

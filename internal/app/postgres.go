@@ -3,7 +3,6 @@ package app
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/config"
@@ -95,11 +94,6 @@ func (h *httpService) refusePostgres(ctx context.Context) error {
 
 func (h *httpService) checkPostgresCaller(ctx context.Context) error {
 	isLocal := security.CallerFrom(ctx).Address.IsLoopback()
-	if !isLocal && !h.cfg.AuthenticatesHTTP() && !h.cfg.Console.AllowRemote {
-		return errors.New("without authentication this port serves only the broker's own machine: enable authentication, " +
-			"use a tunnel, or set korvet.console.allow-remote=true")
-	}
-
 	if err := h.refuseSQL(ctx, isLocal); err != nil {
 		return fmt.Errorf("SQL is off: %w", err)
 	}

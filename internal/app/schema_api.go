@@ -21,10 +21,6 @@ func (h *httpService) schemaAPI() http.Handler {
 	if !h.cfg.SchemaRegistry.Enabled || !h.cfg.Broker.Enabled {
 		return nil
 	}
-	if addr := h.ports.httpAddr(); !h.cfg.AuthenticatesHTTP() && !addr.IP.IsLoopback() {
-		h.log.Warn("the schema registry accepts changes without a login from anyone who can reach it: enable logins, "+
-			"set korvet.schema-registry.enabled=false, or bind korvet.http.host to loopback", "address", addr.String())
-	}
 	open := sync.OnceValue(func() *registry.Registry { return newRegistry(h.current(), h.cfg.SchemaRegistry.Level()) })
 	return schemaapi.New(schemaapi.Options{
 		Access: h.access, Log: h.log.With(componentKey, "server"), Version: h.opt.Version, Audit: h.audit,

@@ -107,7 +107,7 @@ func (h *httpService) refuseSQL(ctx context.Context, isLocal bool) error {
 func logWhySQLIsOff(log *slog.Logger, c *config.Config, unconfined, missing error) {
 	forLocal := checkSQLSettings(c, unconfined, true)
 	forRemote := checkSQLSettings(c, unconfined, false)
-	if forLocal == nil && forRemote != nil && c.Console.AllowRemote {
+	if forLocal == nil && forRemote != nil && c.AllowAnonymous {
 		log.Info("the console's SQL is off for other machines, proxies and published ports", "reason", forRemote)
 	}
 

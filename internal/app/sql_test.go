@@ -42,7 +42,7 @@ func TestUnconfinedQueriesNeedALocalUserOrASetting(t *testing.T) {
 }
 
 func TestTheStartSaysWhySQLIsOff(t *testing.T) {
-	const logins, remote = "--korvet.broker.sasl.enabled=true ", "--korvet.console.allow-remote=true "
+	const logins, remote = "--korvet.broker.sasl.enabled=true ", "--korvet.allow-anonymous=true "
 	const reason = `reason="an old kernel: if you trust the console's users, set korvet.sql.enabled=true"`
 	old := errors.New("an old kernel")
 

@@ -8,9 +8,12 @@ import (
 	"context"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // Bytes is a size in bytes. In text KB, MB and GB are powers of 1024.
@@ -42,6 +45,7 @@ type Config struct {
 	Declared     Declared
 
 	SchemaRegistry SchemaRegistry
+	AllowAnonymous bool // other machines may use the ports that require no login
 	RelativeToFile bool // the paths of the settings file were resolved against its folder
 }
 
@@ -212,8 +216,18 @@ type HTTP struct {
 	Host           string
 	Port           int // 0 picks a free one
 	AdvertisedPort int // 0 means Port
+	AllowedHosts   string
 	Pprof          bool
 	TLS            TLS
+}
+
+// Hosts splits AllowedHosts, whose entries may have been copied from a browser's address bar.
+func (h HTTP) Hosts() (hosts []string) {
+	for _, address := range units.SplitList(h.AllowedHosts) {
+		host, _, _ := strings.Cut(location.WithoutScheme(address), "/")
+		hosts = append(hosts, host)
+	}
+	return hosts
 }
 
 // Log holds the logging settings.

@@ -61,7 +61,9 @@ func (s Sources) ephemeralDefaults(given []entry) []entry {
 	set("korvet.broker.group-consumer-assignment-interval-ms", "0")
 	set("korvet.log.level", "warn")
 	set(AuditFileSetting, filepath.Join(s.Ephemeral, "audit.log")) // keeps the main log quiet
-	if !s.InContainer() {
+	if s.InContainer() {
+		set(AllowAnonymousSetting, "true")
+	} else {
 		set("korvet.broker.host", "127.0.0.1")
 		set("korvet.http.host", "127.0.0.1")
 	}

@@ -16,7 +16,7 @@ func TestAnEphemeralServerListensOnLoopbackExceptInTheImage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c.Broker.Host != want || c.HTTP.Host != want {
+		if c.Broker.Host != want || c.HTTP.Host != want || c.CheckExposure() != nil {
 			t.Errorf("with %s: hosts %s and %s, want %s", variable, c.Broker.Host, c.HTTP.Host, want)
 		}
 	}

@@ -111,6 +111,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 	problems = append(problems, c.addListeners(listeners, values)...)
 	c.derive(chosen, values)
 	problems = append(problems, c.derivePeers(chosen, values)...)
+	c.bindDefaultHosts(sources.InContainer(), values)
 	c.fitMemory(sources.MemoryLimit, chosen, values)
 	c.divideMemory(chosen, values)
 	problems = append(problems, c.Validate()...)

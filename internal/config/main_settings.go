@@ -49,7 +49,7 @@ func MainSettings() []MainGroup {
 			{"korvet.broker.sasl.enabled", "Whether both ports require a login", ""},
 			{"korvet.broker.acl.enabled", "Whether users may do only what their ACLs allow", ""},
 			{"korvet.broker.super-users", "The users who need no ACLs, such as `User:admin`", ""},
-			{"korvet.console.allow-remote", "Whether other machines may use the console of a broker that has no logins", ""},
+			{AllowAnonymousSetting, "Whether other machines may use a broker that has no logins", ""},
 		}},
 	}
 }

@@ -36,7 +36,7 @@ func TestHostSettingsTakeOneBareHost(t *testing.T) {
 		}
 	}
 
-	if got := (Console{AllowedHosts: "https://a/topics, b:1"}).Hosts(); !slices.Equal(got, []string{"a", "b:1"}) {
+	if got := (HTTP{AllowedHosts: "https://a/topics, b:1"}).Hosts(); !slices.Equal(got, []string{"a", "b:1"}) {
 		t.Errorf("the console allows %q", got)
 	}
 }

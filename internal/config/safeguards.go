@@ -11,7 +11,7 @@ func (c *Config) OpenSettings() (open []string) {
 
 	for _, l := range c.Broker.Listeners() {
 		note(!l.TLS.Enabled && !IsLoopback(l.Host), l.Group+"tls=false")
-		note(!l.SASL.Enabled && !l.TLS.ClientAuthRequired, l.Group+"sasl.enabled=false")
+		note(!l.Authenticates(), l.Group+"sasl.enabled=false")
 	}
 	postgresIsPublic := c.ServesPostgres() && !IsLoopback(c.Postgres.Host)
 	note(!c.HTTP.TLS.Enabled && (!IsLoopback(c.HTTP.Host) || postgresIsPublic), httpGroup+"tls=false")

@@ -13,6 +13,7 @@ var settings = sync.OnceValue(func() []setting {
 		{name: "korvet.namespace", def: "korvet", field: func(c *Config) any { return &c.Namespace }, check: namespace,
 			doc: "Prefix of every Redis key."},
 		relativeRow(),
+		allowAnonymousRow(),
 		declaredRow(),
 	}
 	rows = append(rows, memorySettings()...)
@@ -55,9 +56,9 @@ func brokerSettings() []setting {
 		{name: "korvet.broker.id", kafka: "broker.id", def: "0",
 			field: func(c *Config) any { return &c.Broker.ID }, check: between(0, math.MaxInt32),
 			doc: "Unique id of the broker. If two brokers share an id, the older one exits."},
-		{name: "korvet.broker.host", def: "0.0.0.0",
+		{name: "korvet.broker.host", def: LoopbackHost,
 			field: func(c *Config) any { return &c.Broker.Host }, check: listenHost, canonical: location.Host,
-			doc: "Address that the Kafka listener binds."},
+			doc: "Address that the Kafka listener binds. " + opensWithLogins},
 		{name: "korvet.broker.port", def: "9092", field: func(c *Config) any { return &c.Broker.Port }, check: port,
 			doc: "Port of the Kafka listener; 0 picks a free one."},
 		{name: "korvet.broker.advertised-host",
@@ -260,9 +261,11 @@ func otherSettings() []setting {
 		{name: "korvet.storage.worker.compaction.threads", kafka: "log.cleaner.threads", def: "1",
 			field: func(c *Config) any { return &c.Storage.Worker.CompactionThreads }, check: between(1, 64),
 			doc: "Number of partitions compacted concurrently."},
-		{name: "korvet.http.host", def: "0.0.0.0",
+		{name: "korvet.http.host", def: LoopbackHost,
 			field: func(c *Config) any { return &c.HTTP.Host }, check: listenHost, canonical: location.Host,
-			doc: "Address that the HTTP listener (console, catalog, health checks and metrics) binds."},
+			doc: "Address that the HTTP listener (console, catalog, health checks and metrics) binds. " + opensWithLogins},
+		{name: AllowedHostsSetting, field: func(c *Config) any { return &c.HTTP.AllowedHosts },
+			doc: "Further [host names](authentication.md#host-names), separated by commas, under which the HTTP port is served."},
 		{name: "korvet.http.port", def: "8080", field: func(c *Config) any { return &c.HTTP.Port }, check: port,
 			doc: "Port of the HTTP listener; 0 picks a free one."},
 		{name: "korvet.http.advertised-port", def: "0",
@@ -293,3 +296,6 @@ var unsupportedGroups = []string{"korvet.admin.", "korvet.ui."}
 
 // followsTopics ends the description of each of the ExplicitLimits.
 const followsTopics = " Unless you set this, it [grows with `max.message.bytes`](../guides/memory.md#large-messages)."
+
+// opensWithLogins ends the description of the address of a port.
+const opensWithLogins = "With logins or `korvet.allow-anonymous`, the default is [all addresses](processes.md#who-can-connect)."

@@ -61,8 +61,8 @@ func catalogSettings() []setting {
 		{name: group + "serve-files", def: "auto",
 			field: func(c *Config) any { return &of(c).ServeFiles }, check: oneOf("auto", "always", "true", "false"),
 			doc: "Serves the tables' files to [engines without access to the store](../guides/engines.md#from-another-machine). " +
-				"With `auto`, an [upgraded cluster](tables.md#served-files) serves no bucket, and a directory only to machines " +
-				"that could already read its records. `always` lifts both rules, `true` the second, and `false` serves no engine."},
+				"With `auto` or `true`, an [upgraded cluster](tables.md#served-files) serves no bucket. " +
+				"`always` lifts that rule, and `false` serves no engine."},
 		{name: group + "read-only", def: "false", field: func(c *Config) any { return &of(c).ReadOnly },
 			doc: "Refuses all engine commits through this broker."},
 		{name: group + "max-request-bytes", def: "4MB",

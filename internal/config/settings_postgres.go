@@ -15,7 +15,7 @@ func postgresSettings() []setting {
 		{name: "korvet.postgres.port", def: "-1", field: func(c *Config) any { return &c.Postgres.Port }, check: between(-1, 65535),
 			doc: "Port for read-only queries in [PostgreSQL's protocol](postgres.md), such as 5433. -1 turns it off, and 0 " +
 				"picks a free one. It has the TLS settings and the logins of the HTTP port."},
-		{name: "korvet.postgres.host", inherits: "korvet.http.host", def: "0.0.0.0",
+		{name: "korvet.postgres.host", inherits: "korvet.http.host", def: LoopbackHost,
 			field: func(c *Config) any { return &c.Postgres.Host }, check: listenHost, canonical: location.Host,
 			doc: "Address that the PostgreSQL port binds."},
 		{name: "korvet.postgres.advertised-port", def: "0", field: func(c *Config) any { return &c.Postgres.AdvertisedPort }, check: port,

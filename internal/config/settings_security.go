@@ -187,9 +187,7 @@ func keysURL(v any) string {
 
 // Authenticates reports whether any Kafka listener identifies its clients.
 func (c *Config) Authenticates() bool {
-	return slices.ContainsFunc(c.Broker.Listeners(), func(l Listener) bool {
-		return l.SASL.Enabled || l.TLS.ClientAuthRequired
-	})
+	return slices.ContainsFunc(c.Broker.Listeners(), Listener.Authenticates)
 }
 
 // AuthenticatesHTTP reports whether the HTTP port requires a login.

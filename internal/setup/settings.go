@@ -64,7 +64,7 @@ func (o *Options) addAddresses(d *document, m machine) {
 		d.add("The name by which clients reach this broker. Its certificate must have that name.",
 			"broker.advertised-host", m.host)
 		if others := o.Hosts[1:]; len(others) > 0 {
-			d.add("The console's other names.", "console.allowed-hosts", strings.Join(others, ","))
+			d.add("The HTTP port's other names.", "http.allowed-hosts", strings.Join(others, ","))
 		}
 	case Cluster:
 		var peers []string

@@ -66,7 +66,7 @@ func (a *Auth) protect(routes http.Handler) http.Handler {
 	return mux
 }
 
-// protectConsole is protect for the console. Only it accepts sessions, since only it refuses requests from other sites.
+// protectConsole is protect for the console. Only it accepts sessions.
 func (a *Auth) protectConsole(routes http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", a.require(routes, a.checkConsoleRequest, rejectConsoleRequest))
@@ -217,12 +217,8 @@ func rejectRequest(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, errNoCertificate):
 		message = "authentication failed: a client certificate is required"
 	}
-	if isForRegistry(r) {
-		writeJSON(w, status, map[string]any{"error_code": status*100 + 1, "message": message})
-		return
-	}
-	if !isNavigation(r) {
-		writeJSON(w, status, map[string]any{"error": map[string]any{"message": message, "type": kind, "code": status}})
+	if isForRegistry(r) || !isNavigation(r) {
+		writeProblem(w, r, status, kind, message)
 		return
 	}
 	advice := ". Reload the page to log in."
@@ -232,6 +228,16 @@ func rejectRequest(w http.ResponseWriter, r *http.Request, err error) {
 	}
 	setRetryHeaders(w.Header(), status)
 	writeText(w, status, "korvet: "+message+advice)
+}
+
+// writeProblem responds in the error format of the schema registry, or in that of the Iceberg REST specification, which
+// includes the console's.
+func writeProblem(w http.ResponseWriter, r *http.Request, status int, kind, message string) {
+	if isForRegistry(r) {
+		writeJSON(w, status, map[string]any{"error_code": status*100 + 1, "message": message})
+		return
+	}
+	writeJSON(w, status, map[string]any{"error": map[string]any{"message": message, "type": kind, "code": status}})
 }
 
 func setRetryHeaders(h http.Header, status int) {

@@ -26,16 +26,16 @@ type Server struct {
 	routes    http.Handler // set before opened is closed
 }
 
-// New returns a server. Call Serve to start it. starting stands in for Options.NotReady until Open. manual serves
-// endpoint.Manual and the paths below it from the start and without a login, and may be nil. errorLog receives the
-// errors of net/http, such as failed TLS handshakes; nil means the standard logger.
-func New(starting func() []string, manual http.Handler, errorLog *log.Logger) *Server {
+// New returns a server. Call Serve to start it. guard checks every request. starting stands in for Options.NotReady
+// until Open. manual serves endpoint.Manual and the paths below it from the start and without a login, and may be nil.
+// errorLog receives the errors of net/http, such as failed TLS handshakes; nil means the standard logger.
+func New(guard Guard, starting func() []string, manual http.Handler, errorLog *log.Logger) *Server {
 	s := &Server{opened: make(chan struct{})}
 	early := (&Options{NotReady: starting}).healthChecks()
 	early.HandleFunc("/", s.serveOnceOpen)
 
 	s.http = &http.Server{
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		Handler: guard.protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if manual != nil && strings.HasPrefix(r.URL.Path+"/", endpoint.Manual+"/") {
 				manual.ServeHTTP(w, r)
 				return
@@ -47,7 +47,7 @@ func New(starting func() []string, manual http.Handler, errorLog *log.Logger) *S
 			default:
 				early.ServeHTTP(w, r)
 			}
-		}),
+		})),
 		ErrorLog:          errorLog,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       readTimeout,

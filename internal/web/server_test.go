@@ -9,7 +9,7 @@ import (
 
 func TestOnlyHealthChecksAreAnsweredBeforeOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(func() []string { return []string{"loading"} }, nil, nil)
+		s := New(Guard{Hosts: []string{"example.com"}}, func() []string { return []string{"loading"} }, nil, nil)
 		request := func(path string) *httptest.ResponseRecorder {
 			w := httptest.NewRecorder()
 			go s.http.Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
@@ -35,7 +35,7 @@ func TestOnlyHealthChecksAreAnsweredBeforeOpen(t *testing.T) {
 }
 
 func TestTheListenerForReadinessServesNothingElse(t *testing.T) {
-	s := New(nil, nil, nil)
+	s := New(Guard{Hosts: []string{"example.com"}}, nil, nil, nil)
 	metrics := func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "up 1") }
 	s.Open(Options{NotReady: func() []string { return nil }, Metrics: http.HandlerFunc(metrics)})
 
@@ -50,7 +50,7 @@ func TestTheListenerForReadinessServesNothingElse(t *testing.T) {
 
 func TestTheManualIsServedBeforeOpenAndWithoutALogin(t *testing.T) {
 	manual := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
-	s := New(nil, manual, nil)
+	s := New(Guard{Hosts: []string{"example.com"}}, nil, manual, nil)
 	expect := func(path string, want int) {
 		t.Helper()
 		w := httptest.NewRecorder()

@@ -14,7 +14,7 @@ func serve(t *testing.T, o Options) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := New(nil, nil, nil)
+	s := New(Guard{Hosts: []string{"example.com"}}, nil, nil, nil)
 	s.Open(o)
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()

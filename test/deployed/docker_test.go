@@ -30,7 +30,9 @@ func (g *guest) stopContainer() {
 }
 
 func checkImage(t *testing.T, g *guest) {
-	const confined = "--volume data:/var/lib/korvet --volume /backups:/backups --read-only --memory 256m --cap-drop ALL korvet"
+	const confined = "--env KORVET_ALLOW_ANONYMOUS=true --volume data:/var/lib/korvet --volume /backups:/backups " +
+		"--read-only --memory 256m --cap-drop ALL korvet"
+	g.run("! docker run --rm korvet >/tmp/refusal 2>&1; grep KORVET_ALLOW_ANONYMOUS=true /tmp/refusal")
 	g.run("install -d -o 10001 /backups")
 	g.startContainer(confined)
 	job := startJob(t, "trips")
@@ -44,7 +46,7 @@ func checkImage(t *testing.T, g *guest) {
 	g.run("docker exec broker korvet backup create /backups")
 	g.stopContainer()
 	g.run("docker volume rm data; docker run --rm " + confined + " backup restore /backups")
-	g.startContainer("--env KORVET_CONSOLE_ALLOW_REMOTE=true " + confined)
+	g.startContainer(confined)
 	continueJob(t, job)
 	countOnBroker(t, job)
 	g.stopContainer()

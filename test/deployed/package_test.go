@@ -48,7 +48,7 @@ func upgradePackage(t *testing.T, version, redisUsers string) {
 func TestANewInstallationSurvivesPowerFailures(t *testing.T) {
 	g := startGuest(t)
 	g.install("korvet.deb")
-	g.run("echo KORVET_CONSOLE_ALLOW_REMOTE=true >>/etc/korvet/environment")
+	g.run("echo KORVET_ALLOW_ANONYMOUS=true >>/etc/korvet/environment")
 	g.run("systemctl enable --now korvet; sync")
 	awaitReady(t)
 	jobs := []*harness.Job{startJob(t, "trips"), startJob(t, "copied", quickCopies, "storage.layout=batch")}

@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/util/buffer"
 )
@@ -55,7 +56,7 @@ type Options struct {
 	Binary string
 	// HTTPS is the client configuration for a broker whose Args enable korvet.http.tls.
 	HTTPS *tls.Config
-	// Host is the address of the listeners; default 127.0.0.1.
+	// Host is the address of the listeners; default 127.0.0.1. Any but a loopback address allows anonymous clients.
 	Host string
 	// Launcher is a command that replaces itself with its arguments, such as Network.Launcher.
 	Launcher []string
@@ -110,13 +111,21 @@ func Prepare(t testing.TB, o Options) *Broker {
 		"--korvet.broker.port=" + strconv.Itoa(kafkaPort),
 		"--korvet.http.host=" + host,
 		"--korvet.http.port=" + strconv.Itoa(httpPort),
-	}, b.prepareRedis(o), o.Args)
+	}, anonymousAccess(host), b.prepareRedis(o), o.Args)
 	env := o.Env
 	if _, measuring := t.(*testing.B); !measuring {
 		env = append([]string{buffer.PoisonVariable + "=1"}, env...)
 	}
 	b.proc = newProcess(t, "korvet", command[0], command[1:], env)
 	return b
+}
+
+// anonymousAccess returns the arguments that let a broker without logins listen on host.
+func anonymousAccess(host string) []string {
+	if config.IsLoopback(host) {
+		return nil
+	}
+	return []string{"--" + config.AllowAnonymousSetting}
 }
 
 // prepareRedis starts the broker's Redis unless it has one, and returns the arguments that select it.

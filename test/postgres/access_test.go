@@ -159,22 +159,16 @@ func TestThePortHasTheTLSOfTheHTTPPort(t *testing.T) {
 	awaitLogin(t, b, "admin", ca.MutualConfig("dora"))
 }
 
-func TestOtherMachinesNeedALoginOrTheSetting(t *testing.T) {
+func TestOtherMachinesAreServedIfAnonymousClientsAreAllowed(t *testing.T) {
 	network := harness.NewNetwork(t, 1)
 	b := harness.Start(t, harness.Options{
 		Own: true, DataDir: t.TempDir(), Host: network.Host(0), Launcher: network.Launcher(0), Args: settings(t, "--korvet.sql.enabled=true"),
 	})
-	_, err := pgx.Connect(t.Context(), urlOf(t, b))
-	contains(t, err, "korvet.console.allow-remote")
-
-	b.Stop()
-	b.AddArgs("--korvet.console.allow-remote")
-	b.Restart()
 	connect(t, urlOf(t, b)).expect("[[1]]", "SELECT 1")
 
 	b.Stop()
 	b.AddArgs("--korvet.sql.enabled=false")
 	b.Restart()
-	_, err = pgx.Connect(t.Context(), urlOf(t, b))
+	_, err := pgx.Connect(t.Context(), urlOf(t, b))
 	contains(t, err, "SQL is off: korvet.sql.enabled is false")
 }

@@ -94,7 +94,7 @@ func (s *site) newMachine(t *testing.T, id int, home string) *machine {
 	m := &machine{site: s, id: id, name: filepath.Base(home), home: home, env: []string{
 		"PATH=" + s.bin + ":" + os.Getenv("PATH"), "AWS_EC2_METADATA_DISABLED=true", "RUST_LOG=warn", "NO_COLOR=1",
 		"KORVET_BROKER_PORT=9092", "KORVET_HTTP_PORT=8080", "KORVET_REDIS_CHILD=true", "KORVET_REDIS_PORT=6379",
-		"KORVET_SQL_DUCKDB_DIR=" + harness.InstalledDuckDB(t),
+		"KORVET_SQL_DUCKDB_DIR=" + harness.InstalledDuckDB(t), "KORVET_ALLOW_ANONYMOUS=true",
 	}}
 	must(t, os.Mkdir(home, 0o700))
 	s.addScript(t, "login-"+m.name, fmt.Sprintf(login, home, strings.Join(s.network.Launcher(id), " "), s.hostsFile()))

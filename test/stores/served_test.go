@@ -59,31 +59,16 @@ func TestEveryStoreIsServedToMachinesWithoutItsKeys(t *testing.T) {
 
 const consent = "korvet.storage.remote.catalog.serve-files=always"
 
-func TestAnUpgradeOpensNoRowsToAMachineThatUsesOnlyHTTP(t *testing.T) {
-	t.Run("directory", func(t *testing.T) {
-		s := newSite(t)
-		s.checkUpgrade(t, harness.Format5, func() {
-			s.laptop.expectOutput(t, "korvet sql -b a:9092 'SELECT city FROM trips'", "Rome")
-			s.c.expectOutput(t, "korvet sql -b a:9092 --catalog http://a:8080 'SELECT city FROM trips'", "Rome")
-		})
-	})
-	t.Run("bucket", func(t *testing.T) {
-		s := newSite(t)
-		s.useOnlyOnA(startMinIO(t, s))
-		s.checkUpgrade(t, harness.Format6, func() {
-			s.laptop.expectOutput(t, "! korvet sql -b a:9092 'SELECT city FROM trips' 2>&1", consent)
-			s.a.expectOutput(t, "curl -sS http://127.0.0.1:8080/api/v1/sql", consent)
-		})
-	})
-}
-
-func (s *site) checkUpgrade(t *testing.T, release string, withoutConsent func()) {
-	// These releases have no SQL on the broker, and refuse its setting as unknown.
-	s.a.createTrips(t, "env -u KORVET_SQL_DUCKDB_DIR "+harness.Release(t, release))
+func TestAnUpgradeOpensNoBucketWithoutConsent(t *testing.T) {
+	s := newSite(t)
+	s.useOnlyOnA(startMinIO(t, s))
+	// This release refuses these settings as unknown.
+	s.a.createTrips(t, "env -u KORVET_SQL_DUCKDB_DIR -u KORVET_ALLOW_ANONYMOUS "+harness.Release(t, harness.Format6))
 
 	stop := s.a.start(t, "korvet server")
 	s.a.awaitReady(t)
-	withoutConsent()
+	s.laptop.expectOutput(t, "! korvet sql -b a:9092 'SELECT city FROM trips' 2>&1", consent)
+	s.a.expectOutput(t, "curl -sS http://127.0.0.1:8080/api/v1/sql", consent)
 	s.b.expectOutput(t, loadTrips, consent)
 
 	stop()

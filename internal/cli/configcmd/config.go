@@ -36,6 +36,10 @@ func New(e *process.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := c.CheckExposure(); err != nil {
+				e.Warn("a server refuses these settings: " + err.Error())
+			}
+
 			w := tabwriter.NewWriter(e.Out, 0, 0, 2, ' ', 0)
 			tier := datadir.DefaultTier(*c)
 			for _, v := range values.All() {

@@ -32,6 +32,9 @@ func (i *Installation) check(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err := c.CheckExposure(); err != nil {
+			return err
+		}
 		if n == 0 {
 			i.Settings = c
 		}

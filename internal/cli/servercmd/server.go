@@ -21,6 +21,8 @@ import (
 const serverHelp = `Run a broker on the Redis in korvet.redis.uri. Without that setting, it uses the Redis on localhost:6379, or starts
 its own if none is running.
 
+It listens on loopback. Other machines can connect if it has logins, or with --korvet.allow-anonymous.
+
 With --ephemeral it is a broker for tests, on loopback. Its own Redis and its tables end with it, and it prints its
 addresses as one line of JSON when it is ready. With --korvet.broker.port=0 it takes free ports.
 

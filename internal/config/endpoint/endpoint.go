@@ -3,7 +3,6 @@ package endpoint
 
 import (
 	"cmp"
-	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -52,15 +51,6 @@ func IsForFiles(r *http.Request) bool {
 func IsProxied(r *http.Request) bool {
 	headers := []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
 	return slices.ContainsFunc(headers, func(name string) bool { return r.Header.Get(name) != "" })
-}
-
-// MayBeRebound reports whether a browser has sent a request to a host name. A page can point its own site's name at the
-// broker, and its requests then have no Origin. Browsers always send Accept-Language, and engines do not.
-func MayBeRebound(r *http.Request) bool {
-	_, hasLanguage := r.Header["Accept-Language"]
-	fromBrowser := hasLanguage || strings.HasPrefix(r.UserAgent(), "Mozilla/")
-	host := (&url.URL{Host: r.Host}).Hostname()
-	return fromBrowser && host != "localhost" && net.ParseIP(host) == nil
 }
 
 var hostAndPort = regexp.MustCompile(`^([\w.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?$`)

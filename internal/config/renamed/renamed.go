@@ -11,6 +11,10 @@ const (
 
 // Current returns today's name of a setting, or of its flag or environment variable.
 func Current(name string) string {
-	name = strings.Replace(name, FormerRecoveryFile, RecoveryFile, 1)
-	return strings.Replace(name, "KORVET_STORAGE_REMOTE_BACKUP_", "KORVET_STORAGE_REMOTE_RECOVERY_FILE_", 1)
+	return strings.NewReplacer(
+		FormerRecoveryFile, RecoveryFile,
+		"KORVET_STORAGE_REMOTE_BACKUP_", "KORVET_STORAGE_REMOTE_RECOVERY_FILE_",
+		"korvet.console.allowed-hosts", "korvet.http.allowed-hosts", // korvet init has written it
+		"KORVET_CONSOLE_ALLOWED_HOSTS", "KORVET_HTTP_ALLOWED_HOSTS",
+	).Replace(name)
 }

@@ -40,7 +40,7 @@ var files embed.FS
 func Files() fs.FS { return files }
 
 const (
-	apiPrefix = "/api/v1"
+	apiPrefix = web.APIPrefix
 	// maxOperations run at a time; others wait. Reads of records have their own limit.
 	maxOperations = 16
 )
@@ -49,8 +49,6 @@ const (
 type Options struct {
 	Version      string
 	Auth         *web.Auth // nil if the HTTP port requires no login
-	AllowRemote  bool      // serve other machines without a login
-	Hosts        []string  // allowed in Host, besides localhost and IP addresses
 	Catalog      bool      // the REST catalog is served
 	CatalogToken bool      // it has a shared token
 	ServesFiles  bool      // its engines can read the tables through this process

@@ -27,26 +27,12 @@ func TestEveryRouteIsGuarded(t *testing.T) {
 		targets = append(targets, "GET "+strings.TrimSuffix(p.path, "{$}"))
 	}
 	for name, c := range map[string]struct {
-		options                           Options
-		peer, user, host, header, refusal string
+		options             Options
+		peer, user, refusal string
 	}{
 		"loopback":          {},
-		"IPv6 loopback":     {peer: "::1", host: "[::1]:8080"},
-		"remote":            {peer: remote, refusal: "allow-remote"},
-		"local proxy":       {header: "X-Forwarded-For " + remote, refusal: "allow-remote"},
-		"TLS proxy":         {header: "X-Forwarded-Proto https", refusal: "allow-remote"},
-		"host with a zone":  {host: "[::1%'x]:8080", refusal: "allowed-hosts"},
-		"remote, opened":    {peer: remote, options: Options{AllowRemote: true}},
 		"remote, logged in": {peer: remote, user: "alice", options: Options{Auth: &web.Auth{}}},
-		"catalog token": {user: web.SharedTokenUser, options: Options{Auth: &web.Auth{}},
-			refusal: "log in as a user"},
-		"other host": {host: "localhost.example:8080", options: Options{AllowRemote: true},
-			refusal: "allowed-hosts"},
-		"listed host":        {host: "Kafka.example:8080", options: Options{Hosts: []string{"kafka.example"}}},
-		"own origin":         {header: "Origin http://localhost:8080"},
-		"other port":         {header: "Origin http://localhost:3000", refusal: "other sites"},
-		"opaque origin":      {header: "Origin null", refusal: "other sites"},
-		"embedded elsewhere": {header: "Sec-Fetch-Site cross-site", refusal: "other sites"},
+		"catalog token":     {user: web.SharedTokenUser, options: Options{Auth: &web.Auth{}}, refusal: "log in as a user"},
 	} {
 		mux := http.NewServeMux()
 		c.options.Cluster = func() *Cluster { return nil }
@@ -57,10 +43,6 @@ func TestEveryRouteIsGuarded(t *testing.T) {
 			method, path, _ := strings.Cut(target, " ")
 			w, r := httptest.NewRecorder(),
 				httptest.NewRequestWithContext(security.WithCaller(t.Context(), caller), method, path, nil)
-			r.Host = cmp.Or(c.host, "localhost:8080")
-			if key, value, ok := strings.Cut(c.header, " "); ok {
-				r.Header.Set(key, value)
-			}
 			mux.ServeHTTP(w, r)
 			status, text := http.StatusServiceUnavailable, "the broker is starting"
 			if c.refusal != "" {

@@ -2,21 +2,8 @@ package restcatalog
 
 import (
 	"net/http"
-	"net/url"
 	"strings"
 )
-
-// checkOrigin refuses requests that a browser sends for a page of another site. Engines send no Origin header.
-func checkOrigin(r *http.Request) error {
-	for _, origin := range r.Header.Values("Origin") {
-		if u, err := url.Parse(origin); err != nil || u.Host == "" || !strings.EqualFold(u.Host, r.Host) {
-			return problem{
-				http.StatusForbidden, "ForbiddenException", "the catalog does not serve cross-origin requests",
-			}
-		}
-	}
-	return nil
-}
 
 // checkContentType refuses the types that an HTML form can post, which browsers send without a CORS preflight.
 func checkContentType(r *http.Request) error {

@@ -9,14 +9,10 @@ import (
 func TestWebPagesCannotCommit(t *testing.T) {
 	w := newFixture(t, Settings{}, "events")
 	for header, want := range map[string]int{
-		"Origin: http://page.invalid":                     403,
-		"Origin: http://127.0.0.1:1":                      403,
-		"Origin: null":                                    403,
 		"Content-Type: Text/Plain; charset=utf-8":         415,
 		"Content-Type: application/x-www-form-urlencoded": 415,
 		"Content-Type: multipart/form-data; boundary=x":   415,
 		"Content-Type: application/json; charset=UTF-8":   200,
-		"Origin: " + w.url:                                200,
 	} {
 		value := fmt.Sprintf("%q", header)
 		got := w.send("POST", events,

@@ -83,11 +83,6 @@ func New(s Settings, tier func() *remote.Tier, log *slog.Logger) *Catalog {
 // ServeHTTP serves a request whose path begins with /v1.
 func (c *Catalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
-	if err := checkOrigin(r); err != nil {
-		c.settings.Audit.Record(auditOrigin(r).Refused("the request comes from another site"))
-		c.fail(w, r, err)
-		return
-	}
 	if !c.authenticated(r) {
 		c.settings.Audit.Record(auditOrigin(r).Refused("the catalog's token is missing or wrong"))
 		w.Header().Set("WWW-Authenticate", "Bearer")

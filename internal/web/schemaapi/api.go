@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -125,16 +124,10 @@ func (h *handler) serve(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	return handle(ctx, q)
 }
 
-// checkCaller refuses the catalog's token, and what a browser sends for a page of another site: a foreign Origin, or
-// one of the content types that need no CORS preflight.
+// checkCaller refuses the catalog's token, and the content types that a page can post without a CORS preflight.
 func checkCaller(r *http.Request) error {
 	if security.CallerFrom(r.Context()).Principal == security.User(web.SharedTokenUser) {
 		return registry.Errorf(forbidden, "The catalog's token is not valid for the schema registry: log in as a user.")
-	}
-	for _, origin := range r.Header.Values("Origin") {
-		if u, err := url.Parse(origin); err != nil || u.Host == "" || !strings.EqualFold(u.Host, r.Host) {
-			return registry.Errorf(forbidden, "The schema registry does not serve cross-origin requests.")
-		}
 	}
 	for _, value := range r.Header.Values("Content-Type") {
 		mediaType, _, _ := strings.Cut(value, ";")

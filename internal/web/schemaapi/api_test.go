@@ -311,9 +311,8 @@ func TestBadRequestsGetTheirCodesAndChangeNothing(t *testing.T) {
 	} {
 		s.expect(c.request, c.body, c.code)
 	}
-	s.expect(register, body(`"int"`), 40301, "Origin", "https://example.com")
 	s.expect(register, body(`"int"`), 415, "Content-Type", "text/plain")
-	s.expect("GET /contexts/:.:/subjects/?subjectPrefix=:*:&deleted=true", "", "[]", "Origin", s.url)
+	s.expect("GET /contexts/:.:/subjects/?subjectPrefix=:*:&deleted=true", "", "[]")
 	s.expect("GET /config", "", `{"compatibilityLevel":"BACKWARD"}`)
 	s.expect(register, body(`"int"`, `"metadata":{"tags":{}},"ruleSet":null,"references":null,"id":-1`), `"id":1,`)
 }

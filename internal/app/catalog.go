@@ -30,6 +30,7 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes),
 		CommitTimeout: r.Catalog.CommitTimeout,
 		Vended:        vended(r), Committed: h.tableChanged, Access: h.access, Live: h.liveTables, Audit: h.audit,
+		AuditLoads: h.queryAudit(),
 		Revalidate: func(ctx context.Context) { h.current().store.Tables.Revalidate(ctx) },
 		Topic: func(ctx context.Context, id uuid.UUID) (*metadata.Topic, error) {
 			return h.current().store.Topics.TopicByID(ctx, id)

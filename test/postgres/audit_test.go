@@ -229,4 +229,8 @@ func (c auditedCluster) usePostgresPort() {
 	admin.expect("22P02", "SELECT card::int FROM orders") // DuckDB's message quotes the value
 	c.await("admin 127.0.0.1 postgres: run query *: ok sql=SELECT count(*) FROM orders WHERE card = $1 *")
 	c.await("admin 127.0.0.1 postgres: run query *: failed * sql=SELECT card::int FROM orders *")
+
+	// The entry has only the start of this text.
+	admin.expect("[[1]]", "SELECT count(*) AS long FROM (SELECT card"+strings.Repeat(", card", 1500)+" FROM orders) AS wide")
+	c.await("admin 127.0.0.1 postgres: run query *: ok sql=SELECT count(*) AS long * tables=korvet_live.orders")
 }

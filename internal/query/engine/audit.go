@@ -2,15 +2,37 @@ package engine
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 	"github.com/korvet-io/korvet/internal/security/audit"
 )
 
-// maxAuditedBytes of a query's text are read for its audit entry.
-const maxAuditedBytes = 64 << 10
+// loadedTables collects the tables that the catalog has given to a query, in all of its attempts. Unlike the query's
+// text, they cannot be disguised. It is safe for concurrent use.
+type loadedTables struct {
+	mu    sync.Mutex
+	names map[string]bool
+}
+
+func (l *loadedTables) add(namespace, table string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.names == nil {
+		l.names = map[string]bool{}
+	}
+	l.names[namespace+"."+table] = true
+}
+
+func (l *loadedTables) sorted() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Sorted(maps.Keys(l.names))
+}
 
 // audit records a query that has ended. It names only the kind of an error, because DuckDB's messages quote values.
 func (e *Engine) audit(j *job, err error) {
@@ -24,11 +46,12 @@ func (e *Engine) audit(j *job, err error) {
 	}
 	entry := audit.By(j.caller, "").Changed(action, "query", j.id)
 	entry.Kind = audit.Query
+	entry.Tables = j.loaded.sorted()
 	if failure, ok := errors.AsType[*Error](err); ok {
 		entry = entry.FailedWith(string(failure.Kind))
 	}
 
-	text := sqltext.WithoutLiterals(j.Text[:min(len(j.Text), maxAuditedBytes)])
+	text := sqltext.WithoutLiterals(j.Text[:min(len(j.Text), MaxQueryBytes)])
 	took := strconv.FormatInt(time.Since(j.began).Milliseconds(), 10)
 	e.settings.Audit.Record(entry.With("sql", text).With("took_ms", took))
 }

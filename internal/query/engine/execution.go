@@ -39,6 +39,7 @@ func (x *execution) run(ctx context.Context) (err error) {
 	}
 
 	x.visit = &visit{refusals: map[string]*Error{}, aliases: x.job.aliases(x.settings.Namespace)}
+	x.visit.loaded = &x.job.loaded
 	x.visit.flaws = flaws.NewCheck(x.statement.script)
 	x.visit.tables.Namespace = x.settings.Namespace
 	x.visit.tables.Script = func() (sqltext.Script, bool) { return x.statement.script, true }

@@ -30,7 +30,8 @@ type job struct {
 	ctx    context.Context
 	stop   context.CancelCauseFunc
 
-	usage atomic.Pointer[usage] // nil while the query waits for slots
+	loaded loadedTables
+	usage  atomic.Pointer[usage] // nil while the query waits for slots
 }
 
 // usage is the last measurement of a running query.

@@ -31,6 +31,7 @@ type visit struct {
 	ctx    context.Context // has the caller, and ends with the query
 	tables hints.Tables
 	flaws  *flaws.Check
+	loaded *loadedTables
 	// aliases has the catalog's namespace for each other name that the query may use for it.
 	aliases map[string]string
 
@@ -150,6 +151,7 @@ func (v *visit) noteCatalog(urlPath string, response *heldResponse) {
 	v.noteOutcome(urlPath, kind, cause)
 
 	if table, isTable := catalogrelay.TableOf(urlPath); isTable && response.status == http.StatusOK {
+		v.loaded.add(catalogrelay.NamespaceOf(urlPath), table)
 		v.warn(v.tables.Warnings(table, response.Bytes())...)
 	}
 }

@@ -59,6 +59,8 @@ type Entry struct {
 	Outcome    Outcome           `json:"outcome,omitempty"`
 	Reason     string            `json:"reason,omitempty"` // an error code, or a text of korvet's own
 	Details    map[string]string `json:"details,omitempty"`
+	// Tables are those that a query has loaded. They are never cut off, so that a query cannot hide one among others.
+	Tables []string `json:"tables,omitempty"`
 }
 
 // By begins an entry about a caller. route applies unless the caller came by a route of its own.
@@ -171,6 +173,10 @@ func (e Entry) record() slog.Record {
 		if field[1] != "" {
 			r.AddAttrs(slog.String(field[0], field[1]))
 		}
+	}
+
+	if len(e.Tables) > 0 {
+		r.AddAttrs(slog.String("tables", strings.Join(e.Tables, ",")))
 	}
 
 	var details []slog.Attr

@@ -57,6 +57,8 @@ type Settings struct {
 	CheckUnprotected func(context.Context, uuid.UUID) error
 	// Audit gets the commits and the refusals. It may be nil.
 	Audit *audit.Log
+	// AuditLoads gets the tables that engines load for their queries. It may be nil.
+	AuditLoads *audit.Log
 }
 
 // Catalog is an http.Handler. It is safe for concurrent use.

@@ -136,6 +136,7 @@ func (c *Catalog) loadTable(q *call) error {
 
 // writeTable responds with a table's metadata, unless the client has it.
 func (c *Catalog) writeTable(q *call, entry metadata.Table, location string, raw []byte) error {
+	c.auditLoad(q, entry)
 	if c.servesFiles(entry) {
 		return c.writeServedTable(q, entry, location, raw)
 	}

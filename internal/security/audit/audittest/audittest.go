@@ -95,6 +95,9 @@ func Summary(e audit.Entry) string {
 	for _, name := range slices.Sorted(maps.Keys(e.Details)) {
 		result = append(result, name+"="+e.Details[name])
 	}
+	if len(e.Tables) > 0 {
+		result = append(result, "tables="+strings.Join(e.Tables, ","))
+	}
 	return fmt.Sprintf("%s: %s: %s", join(e.User, e.Address, e.Route), join(e.Action, e.ObjectType, e.Object), join(result...))
 }
 

@@ -40,7 +40,7 @@ type authentication struct {
 func newAuthentication(p *process) (*authentication, error) {
 	a := &authentication{process: p}
 	log := a.log.With(componentKey, "server")
-	a.logins = &loginRecorder{log: log, metrics: a.metrics.Logins, audit: a.audit}
+	a.logins = &loginRecorder{log: log, handshakeLog: limitRepeats(log), metrics: a.metrics.Logins, audit: a.audit}
 
 	var err error
 	a.subjects, err = mapping.ParseSubjectRules(a.cfg.Login.SubjectRules)
@@ -140,13 +140,20 @@ func (a *authentication) httpAuth(addr *net.TCPAddr) *web.Auth {
 
 // loginRecorder counts and logs logins.
 type loginRecorder struct {
-	log     *slog.Logger
-	metrics *metrics.Logins
-	audit   *audit.Log // It also limits the rate of the lines in log, since any client can cause failed logins.
+	log          *slog.Logger
+	handshakeLog *slog.Logger
+	metrics      *metrics.Logins
+	audit        *audit.Log // It also limits the rate of the lines in log, since any client can cause failed logins.
 }
 
 func (r *loginRecorder) record(a security.Attempt) {
 	listener := listenerLabel(a.Listener)
+	if failure, ok := errors.AsType[*security.HandshakeError](a.Err); ok {
+		r.metrics.FailedHandshake(listener)
+		r.handshakeLog.Warn("a TLS handshake has failed", "listener", listener, "remote", a.Remote, "error", fmt.Sprintf("%.300s", failure))
+		return
+	}
+
 	attrs := []any{"listener", listener, "mechanism", a.Mechanism, "remote", a.Remote}
 	if a.Err == nil {
 		r.metrics.Login(listener, a.Mechanism, "ok")
@@ -198,7 +205,7 @@ func (r *loginRecorder) Write(line []byte) (int, error) {
 	} else if remote, reason, _ := strings.Cut(failure, ": "); reason != io.EOF.Error() {
 		r.record(security.Attempt{
 			Listener: web.ListenerName, Mechanism: security.TLSMechanism, Remote: remote,
-			Err: &security.LoginError{Reason: reason},
+			Err: security.HandshakeFailure(reason),
 		})
 	}
 	return len(line), nil

@@ -8,7 +8,7 @@ import (
 
 // Logins covers authentication and the listeners' certificates.
 type Logins struct {
-	attempts             *prometheus.CounterVec
+	attempts, handshakes *prometheus.CounterVec
 	expiry, reloadFailed *prometheus.GaugeVec
 	keytabFailed         *prometheus.GaugeVec
 }
@@ -18,6 +18,8 @@ func newLogins(r *registry) *Logins {
 		attempts: r.counter("korvet_authentications_total",
 			"Logins, re-authentications and HTTP requests with credentials; result is ok, failed or unavailable.",
 			"listener", "mechanism", "result"),
+		handshakes: r.counter("korvet_tls_handshake_failures_total",
+			"TLS handshakes that have failed. A rejected client certificate counts as a failed login instead.", "listener"),
 		expiry: r.gauge("korvet_tls_certificate_expiry_timestamp_seconds",
 			"When the certificate in use expires, in Unix time.", "listener"),
 		reloadFailed: r.gauge("korvet_tls_reload_failed",
@@ -31,6 +33,9 @@ func newLogins(r *registry) *Logins {
 func (l *Logins) Login(listener, mechanism, result string) {
 	l.attempts.WithLabelValues(listener, mechanism, result).Inc()
 }
+
+// FailedHandshake counts a TLS handshake that has failed before a login.
+func (l *Logins) FailedHandshake(listener string) { l.handshakes.WithLabelValues(listener).Inc() }
 
 // Keytab records the state of the Kerberos keytab.
 func (l *Logins) Keytab(reloadFailed bool) {

@@ -162,7 +162,7 @@ func (s *Server) startTLS(w *wire) error {
 
 	encrypted := tls.Server(w.socket, s.opt.TLS)
 	if err := encrypted.HandshakeContext(w.ctx); err != nil {
-		s.opt.Logins.record(w, security.TLSMechanism, nil, &security.LoginError{Reason: err.Error()})
+		s.opt.Logins.record(w, security.TLSMechanism, nil, security.HandshakeFailure(err.Error()))
 		return errClientGone
 	}
 	w.socket = encrypted

@@ -3,6 +3,7 @@ package security
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 )
 
@@ -32,10 +33,25 @@ type LoginError struct {
 
 func (e *LoginError) Error() string { return e.Reason }
 
+// HandshakeError is a TLS handshake that failed before the client could try to log in, as when it does not trust the
+// server's certificate, or speaks another protocol.
+type HandshakeError struct{ Reason string }
+
+func (e *HandshakeError) Error() string { return e.Reason }
+
+// HandshakeFailure returns the error of an Attempt whose TLS handshake has failed. It is a *LoginError only if the
+// server has rejected a client's certificate. It takes the text of crypto/tls's error, since net/http reports no more.
+func HandshakeFailure(reason string) error {
+	if strings.HasPrefix(reason, "tls: failed to verify certificate") {
+		return &LoginError{Reason: reason}
+	}
+	return &HandshakeError{Reason: reason}
+}
+
 // ErrUnavailable means that credentials cannot be checked at the moment. The client should try again.
 var ErrUnavailable = errors.New("credentials cannot be checked")
 
-// Attempt describes a finished login for the log and the metrics.
+// Attempt describes a finished login, or a failed TLS handshake, for the log and the metrics.
 type Attempt struct {
 	Listener  string
 	Mechanism string // from a fixed set, never a client's text

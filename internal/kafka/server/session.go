@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/security"
@@ -27,12 +28,14 @@ var errLoginEnded = errors.New("login ended")
 
 // login is the state of a connection's authentication. Only the reading goroutine uses it.
 type login struct {
-	timer     *time.Timer       // closes the connection unless the first login completes
-	pending   bool              // a SASL login or re-authentication must complete before other requests
-	received  int               // bytes of frames while pending
-	versions  int               // ApiVersions requests while pending
-	mechanism string            // chosen by the first SaslHandshake
-	exchange  security.Exchange // not nil between SaslHandshake and the outcome
+	timer *time.Timer // closes the connection unless the first login completes
+
+	inHandshake atomic.Bool       // The timer reads it.
+	pending     bool              // a SASL login or re-authentication must complete before other requests
+	received    int               // bytes of frames while pending
+	versions    int               // ApiVersions requests while pending
+	mechanism   string            // chosen by the first SaslHandshake
+	exchange    security.Exchange // not nil between SaslHandshake and the outcome
 }
 
 // startLogin applies the limits of a connection that has not logged in. The caller calls stop when it stops reading.
@@ -41,8 +44,11 @@ func (c *conn) startLogin() (stop func()) {
 		return func() {}
 	}
 	c.login.pending = c.listener.usesSASL()
+	c.login.inHandshake.Store(c.listener.TLS != nil)
 	c.login.timer = time.AfterFunc(c.srv.set.LoginTimeout, func() {
-		c.reportLogin(security.NoMechanism, &security.LoginError{Reason: "the login timed out"})
+		if !c.login.inHandshake.Load() { // A handshake reports its own failure.
+			c.reportLogin(security.NoMechanism, &security.LoginError{Reason: "the login timed out"})
+		}
 		c.close()
 	})
 	return func() { c.login.timer.Stop() }

@@ -18,10 +18,12 @@ func (c *conn) handshake() error {
 	if err := t.Handshake(); err != nil {
 		// Health checks connect and leave without sending anything.
 		if c.info.Draining.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
-			c.reportLogin(security.TLSMechanism, &security.LoginError{Reason: err.Error()})
+			c.reportLogin(security.TLSMechanism, security.HandshakeFailure(err.Error()))
 		}
 		return errLoginEnded
 	}
+	c.login.inHandshake.Store(false)
+
 	if c.listener.usesSASL() {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -119,7 +120,7 @@ func (c *session) findColumns(ctx context.Context, p *portal) (err error) {
 			p.columns = cursor.columns
 		}
 	}
-	return err
+	return cmp.Or(err, c.recount(p))
 }
 
 // runCommand runs a statement without a result, and returns its tag.
@@ -170,6 +171,9 @@ func (c *session) show(p *portal, describes bool) error {
 		return err
 	}
 	p.columns = columns
+	if err := c.recount(p); err != nil {
+		return err
+	}
 	if describes {
 		if err := c.sendDescription(p); err != nil {
 			return err
@@ -204,6 +208,7 @@ func (c *session) settingRows(name string) (columns []column, rows [][][]byte, _
 func (c *session) declare(p *portal) error {
 	query := *p.statement
 	query.command.Kind, query.command.Tag = command.Query, "SELECT"
+	query.holders = 0
 	query.bytes = 0
 	if c.transaction.state == idle && !query.command.IsHeld {
 		return errNoBlock("DECLARE CURSOR")

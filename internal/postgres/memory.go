@@ -38,4 +38,15 @@ func (a *account) giveBack(bytes int) {
 	a.bytes = after
 }
 
+// resize changes the bytes that are counted for one item. After errNoMemory they are unchanged.
+func (a *account) resize(item *int, bytes int) error {
+	if bytes < *item {
+		a.giveBack(*item - bytes)
+	} else if err := a.take(bytes - *item); err != nil {
+		return err
+	}
+	*item = bytes
+	return nil
+}
+
 func counted(bytes int64) int64 { return max(bytes-freeBytes, 0) }

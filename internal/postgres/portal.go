@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"bytes"
 	"context"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -18,13 +19,12 @@ type portal struct {
 	hasSamples                      bool
 	parameterFormats, resultFormats formats
 	isHeld                          bool // it outlasts its transaction
-	bytes                           int  // counted in the session's memory
+	bytes                           int  // counted in the session's memory; 0 unless the portal is among the session's
 
 	parameterOIDs []uint32 // with the inferred ones, once the engine has asked for the values
 
-	state       portalState
-	columns     []column // nil if they are not known yet, or if there is no result
-	resultBytes int      // the part of bytes that is for the columns and the cursor
+	state   portalState
+	columns []column // nil if they are not known yet, or if there is no result
 	// cursor and cancel are set while the state is running.
 	cursor *engine.Cursor
 	cancel context.CancelCauseFunc
@@ -68,7 +68,10 @@ func (c *session) bind(m *pgproto3.Bind) error {
 			len(m.Parameters), m.PreparedStatement, len(s.parameterOIDs))
 	}
 
-	p := &portal{statement: s, parameters: m.Parameters, parameterFormats: m.ParameterFormatCodes, resultFormats: m.ResultFormatCodes}
+	p := &portal{statement: s, parameterFormats: m.ParameterFormatCodes, resultFormats: m.ResultFormatCodes}
+	for _, value := range m.Parameters {
+		p.parameters = append(p.parameters, bytes.Clone(value)) // It must not keep the whole message in memory.
+	}
 	if err := p.parameterFormats.check(len(p.parameters), "parameters"); err != nil {
 		return err
 	}
@@ -86,21 +89,51 @@ func (c *session) addPortal(name string, p *portal) error {
 	}
 	c.closePortal(name)
 
-	// The portal keeps its statement's text and its message, in which the formats take two bytes each.
-	p.bytes = itemBytes + len(name) + len(p.statement.command.Query) + p.parameterBytes() + 4*len(p.resultFormats)
-	if err := c.memory.take(p.bytes); err != nil {
+	if err := c.hold(p.statement); err != nil {
 		return err
 	}
+	if err := c.memory.take(len(name) + p.size()); err != nil {
+		c.release(p.statement)
+		return err
+	}
+	p.bytes = p.size()
 	c.portals[name] = p
 	return nil
 }
 
-func (p *portal) parameterBytes() (bytes int) {
+// size returns about how much memory the portal keeps, apart from its name and its statement.
+func (p *portal) size() int {
+	size := itemBytes + p.parameterBytes() + 2*len(p.parameterFormats) + 2*len(p.resultFormats)
+	size += 4*len(p.parameterOIDs) + sizeOf(p.columns)
+	if p.cursor != nil {
+		size += p.cursor.BufferBytes()
+	}
+	return size
+}
+
+// recount counts what a portal has gained or lost by being described or run. If there is no memory for that, the portal
+// gives it up, and cannot be run any further.
+func (c *session) recount(p *portal) error {
+	if p.bytes == 0 { // It ends with the current message.
+		return nil
+	}
+
+	err := c.memory.resize(&p.bytes, p.size())
+	if err != nil {
+		p.stop()
+		p.state = broken
+		p.columns = nil
+		p.parameterOIDs = nil
+	}
+	return err
+}
+
+func (p *portal) parameterBytes() (size int) {
 	const sliceBytes = 32
 	for _, value := range p.parameters {
-		bytes += sliceBytes + len(value)
+		size += sliceBytes + len(value)
 	}
-	return bytes
+	return size
 }
 
 func (c *session) findPortal(name string) (*portal, error) {
@@ -114,7 +147,9 @@ func (c *session) findPortal(name string) (*portal, error) {
 func (c *session) closePortal(name string) {
 	if p := c.portals[name]; p != nil {
 		p.stop()
-		c.memory.giveBack(p.bytes)
+		c.memory.giveBack(len(name) + p.bytes)
+		p.bytes = 0
+		c.release(p.statement)
 		delete(c.portals, name)
 	}
 }

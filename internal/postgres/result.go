@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -85,9 +86,6 @@ func (c *session) sendResult(p, source *portal, maxRows int64, describes bool) (
 		rows, err = c.sendRows(source, encoder, maxRows)
 		return err
 	})
-	if err == nil && source.state == running {
-		err = c.suspend(source)
-	}
 
 	if err != nil {
 		source.state = broken
@@ -95,18 +93,7 @@ func (c *session) sendResult(p, source *portal, maxRows int64, describes bool) (
 	if source.state != running {
 		source.stop()
 	}
-	return rows, err
-}
-
-// suspend counts the memory of a portal that waits for its next rows to be fetched.
-func (c *session) suspend(p *portal) error {
-	growth := max(p.cursor.BufferBytes()+sizeOf(p.columns)-p.resultBytes, 0)
-	if err := c.memory.take(growth); err != nil {
-		return err
-	}
-	p.resultBytes += growth
-	p.bytes += growth
-	return nil
+	return rows, cmp.Or(err, c.recount(source), c.recount(p))
 }
 
 func (c *session) beginResult(ctx context.Context, p, source *portal, describes bool) (*rowEncoder, error) {

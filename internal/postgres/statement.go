@@ -21,7 +21,31 @@ type statement struct {
 	hasInferred   bool
 	// columns are those that the client was last told, and by which it reads later results. They are nil before that.
 	columns []column
-	bytes   int // counted in the session's memory
+
+	// holders counts the name and the portals that keep the statement. A portal can outlast the name.
+	holders int
+	bytes   int // counted in the session's memory while there are holders
+}
+
+func (s *statement) size() int {
+	return itemBytes + s.command.Bytes() + 4*len(s.parameterOIDs) + sizeOf(s.columns)
+}
+
+// hold counts a statement's memory until its last holder has released it.
+func (c *session) hold(s *statement) error {
+	if err := c.memory.resize(&s.bytes, s.size()); err != nil {
+		return err
+	}
+	s.holders++
+	return nil
+}
+
+func (c *session) release(s *statement) {
+	s.holders--
+	if s.holders == 0 {
+		c.memory.giveBack(s.bytes)
+		s.bytes = 0
+	}
 }
 
 // parseText returns at least one command.
@@ -93,8 +117,11 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	}
 
 	c.closeStatement(m.Name)
-	s.bytes = itemBytes + len(m.Name) + len(m.Query) + 4*len(s.parameterOIDs)
-	if err := c.memory.take(s.bytes); err != nil {
+	if err := c.memory.take(len(m.Name)); err != nil {
+		return err
+	}
+	if err := c.hold(s); err != nil {
+		c.memory.giveBack(len(m.Name))
 		return err
 	}
 	c.statements[m.Name] = s
@@ -122,23 +149,21 @@ func (c *session) findStatement(name string) (*statement, error) {
 
 func (c *session) closeStatement(name string) {
 	if s := c.statements[name]; s != nil {
-		c.memory.giveBack(s.bytes)
-		s.bytes = 0
+		c.memory.giveBack(len(name))
+		c.release(s)
 		delete(c.statements, name)
 	}
 }
 
-// remember notes the columns that the client has been told, for as long as the statement is prepared.
+// remember notes the columns that the client has been told, for as long as the statement is held.
 func (c *session) remember(s *statement, columns []column) error {
-	if s.bytes == 0 {
+	if s.holders == 0 {
 		return nil
 	}
 
-	growth := max(sizeOf(columns)-sizeOf(s.columns), 0)
-	if err := c.memory.take(growth); err != nil {
+	if err := c.memory.resize(&s.bytes, s.size()-sizeOf(s.columns)+sizeOf(columns)); err != nil {
 		return err
 	}
-	s.bytes += growth
 	s.columns = columns
 	return nil
 }

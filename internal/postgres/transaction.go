@@ -31,8 +31,7 @@ type savepoint struct {
 	settings settings.Settings
 }
 
-// savepointBytes covers a copy of the settings.
-const savepointBytes = 4 * itemBytes
+func (s savepoint) size() int { return itemBytes + len(s.name) + s.settings.Bytes() }
 
 var errFailedTransaction = sqlstate.New(sqlstate.InFailedTransaction,
 	"current transaction is aborted, commands ignored until end of transaction block")
@@ -61,10 +60,11 @@ func (c *session) runTransactionCommand(cmd *command.Command) (tag string, _ err
 	case t.state == idle:
 		return "", errNoBlock(cmd.Tag)
 	case cmd.Kind == command.Savepoint:
-		if err := c.memory.take(savepointBytes); err != nil {
+		saved := savepoint{cmd.Name, c.settings}
+		if err := c.memory.take(saved.size()); err != nil {
 			return "", err
 		}
-		t.savepoints = append(t.savepoints, savepoint{cmd.Name, c.settings})
+		t.savepoints = append(t.savepoints, saved)
 		return cmd.Tag, nil
 	}
 	return cmd.Tag, c.leaveSavepoint(cmd)
@@ -118,7 +118,9 @@ func (c *session) leaveSavepoint(cmd *command.Command) error {
 
 func (c *session) keepSavepoints(count int) {
 	t := &c.transaction
-	c.memory.giveBack((len(t.savepoints) - count) * savepointBytes)
+	for _, saved := range t.savepoints[count:] {
+		c.memory.giveBack(saved.size())
+	}
 	t.savepoints = slices.Delete(t.savepoints, count, len(t.savepoints))
 }
 

@@ -60,6 +60,16 @@ type Command struct {
 	Refusal *sqlstate.Error
 }
 
+// Bytes returns about how much memory the command's texts take. They share none with the text that was parsed.
+func (c *Command) Bytes() int {
+	const stringBytes = 32
+	bytes := len(c.Tag) + len(c.Name) + len(c.Query)
+	for _, value := range c.Values {
+		bytes += stringBytes + len(value)
+	}
+	return bytes
+}
+
 // MaxParameters is the limit of PostgreSQL's protocol.
 const MaxParameters = 1<<16 - 1
 
@@ -136,7 +146,8 @@ func (p *parser) query() Command {
 		return Command{}
 	}
 
-	c := Command{Kind: Query, Tag: "SELECT", Query: p.text[all[0].Start:all[len(all)-1].End], Preceding: p.place(all[0].Start)}
+	text := strings.Clone(p.text[all[0].Start:all[len(all)-1].End]) // It must not keep the whole text in memory.
+	c := Command{Kind: Query, Tag: "SELECT", Query: text, Preceding: p.place(all[0].Start)}
 	if all[0].Is("explain") {
 		c.Tag = "EXPLAIN"
 	}

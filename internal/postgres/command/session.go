@@ -155,7 +155,7 @@ func (p *parser) value() string {
 		return p.name()
 	}
 	p.rest = p.rest[1:]
-	return text
+	return strings.Clone(text)
 }
 
 func (p *parser) cursorCommand() Command {

@@ -106,6 +106,17 @@ func with(values map[string]string, name, value string) map[string]string {
 	return changed
 }
 
+// Bytes returns about how much memory a copy keeps, beyond the initial values.
+func (s Settings) Bytes() (bytes int) {
+	const entryBytes = 64
+	for _, values := range []map[string]string{s.session, s.local} {
+		for name, value := range values {
+			bytes += entryBytes + len(name) + len(value)
+		}
+	}
+	return bytes
+}
+
 // AsInitial makes the present values those that RESET returns to.
 func (s Settings) AsInitial() Settings {
 	initial := maps.Clone(s.initial)

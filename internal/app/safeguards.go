@@ -28,7 +28,7 @@ func (p *parts) safeguards() *metadata.Safeguards {
 		return nil
 	}
 
-	s := &metadata.Safeguards{Off: p.cfg.OpenSettings()}
+	s := &metadata.Safeguards{Off: p.cfg.OpenSettings(), SuperUsers: p.cfg.ACL.SuperUserNames()}
 	if at := p.lastScrape.Load(); at != nil {
 		s.Scraped = time.Since(*at) < scrapeMemory
 	}

@@ -16,7 +16,9 @@ const UsersTimeout = 6 * time.Second
 
 // NewUserStore returns the users in a Redis that is already connected.
 func NewUserStore(client rueidis.Client, c *config.Config, log *slog.Logger) *users.Store {
-	return users.NewStore(client, metadata.HashOptions{
+	store := users.NewStore(client, metadata.HashOptions{
 		Key: metadata.UsersKey(c.Namespace), Timeout: min(c.Redis.Timeout, UsersTimeout), Log: log,
 	})
+	store.ProtectSuperUsers(c.ACL.SuperUserNames())
+	return store
 }

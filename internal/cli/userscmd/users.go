@@ -104,7 +104,7 @@ func (f *usersFlags) withDirectory(
 			if f.destructive {
 				e.AnnounceRedis(c.Redis)
 			}
-			store, disconnect, err := direct.OpenUsers(c, slog.New(slog.NewTextHandler(e.Err, nil)))
+			store, disconnect, err := direct.OpenUsers(ctx, c, slog.New(slog.NewTextHandler(e.Err, nil)))
 			if err != nil {
 				return err
 			}

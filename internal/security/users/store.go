@@ -26,8 +26,10 @@ const (
 
 // Reasons for which Apply rejects a change, besides those of Change.Validate.
 var (
-	ErrNotFound = errors.New("no such credential")
-	ErrTooMany  = fmt.Errorf("there may be at most %d users", maxUsers)
+	ErrNotFound      = errors.New("no such credential")
+	ErrTooMany       = fmt.Errorf("there may be at most %d users", maxUsers)
+	ErrLastSuperUser = errors.New("the last super user cannot be deleted: " +
+		"first create another user that korvet.broker.super-users names, or remove this one from that setting")
 )
 
 // Store holds the users of a cluster. It is safe for concurrent use. Logins use only its in-memory copy.
@@ -36,6 +38,8 @@ type Store struct {
 	now  func() time.Time
 	// hashing limits concurrent password derivations, so that anonymous clients cannot occupy every processor.
 	hashing chan struct{}
+
+	superUsers []string
 }
 
 // NewStore returns a store for the hash that o names. Logins are unavailable unless Run keeps it current.
@@ -46,6 +50,10 @@ func NewStore(client rueidis.Client, o metadata.HashOptions) *Store {
 	decode := func(fields map[string]string) (*snapshot, error) { return newSnapshot(fields, o.Log), nil }
 	return &Store{hash: metadata.NewCachedHash(client, o, decode), now: o.Now, hashing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))}
 }
+
+// ProtectSuperUsers makes Apply keep at least one of these users, and of those from earlier calls. It must be called
+// before the store is used.
+func (s *Store) ProtectSuperUsers(names []string) { s.superUsers = append(s.superUsers, names...) }
 
 // Run keeps the in-memory copy current until ctx ends.
 func (s *Store) Run(ctx context.Context) { s.hash.Run(ctx) }
@@ -95,12 +103,32 @@ func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[strin
 			}
 			writes[userPrefix+name] = after
 		}
+
+		for _, name := range s.lastSuperUsers(fields, writes) {
+			rejected[name] = ErrLastSuperUser
+			delete(writes, userPrefix+name)
+		}
 		if len(writes) > 0 && fields[secretField] == "" {
 			writes[secretField] = newSecret()
 		}
 		return writes, nil
 	})
 	return rejected, err
+}
+
+// lastSuperUsers returns the super users that writes delete, if none would be left. An update is written only if the
+// hash is unchanged, so two deletions cannot each count on the other's user.
+func (s *Store) lastSuperUsers(fields, writes map[string]string) (deleted []string) {
+	for _, name := range s.superUsers {
+		record, isWritten := writes[userPrefix+name]
+		switch {
+		case !isWritten && fields[userPrefix+name] != "", record != "":
+			return nil
+		case isWritten:
+			deleted = append(deleted, name)
+		}
+	}
+	return deleted
 }
 
 func newSecret() string { return rand.Text() + rand.Text() }

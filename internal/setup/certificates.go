@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -67,7 +66,7 @@ func (p *Plan) useCertificates(o *Options) (certifier, error) {
 	if count != len(own.Keys) || (count != 1 && count != len(o.machineNames())) {
 		return nil, errors.New("give --cert-file and --key-file once each, or for a cluster once for every machine")
 	}
-	roots, trust, err := p.useAuthority(o)
+	authorities, trust, err := p.useAuthority(o)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +74,7 @@ func (p *Plan) useCertificates(o *Options) (certifier, error) {
 	return func(m *machine, names []string) ([]File, error) {
 		certPath := own.Certificates[m.id%count]
 		keyPath := own.Keys[m.id%count]
-		pair, err := readCertificate(certPath, keyPath, names, x509.VerifyOptions{Roots: roots, CurrentTime: o.Now})
+		pair, err := readCertificate(certPath, keyPath, names, verifier{authorities: authorities, now: o.Now})
 		if err != nil {
 			return nil, fmt.Errorf("certificate %s: %w", certPath, err)
 		}
@@ -91,8 +90,8 @@ func (p *Plan) useCertificates(o *Options) (certifier, error) {
 	}, nil
 }
 
-// useAuthority returns the user's authority, and its file for each machine. Both are nil for the system's authorities.
-func (p *Plan) useAuthority(o *Options) (*x509.CertPool, []File, error) {
+// useAuthority returns the user's authorities, and their file for each machine. Both are nil for the system's authorities.
+func (p *Plan) useAuthority(o *Options) ([]*x509.Certificate, []File, error) {
 	path := o.Certificates.Authority
 	if path == "" {
 		p.TrustFile = ""
@@ -104,17 +103,17 @@ func (p *Plan) useAuthority(o *Options) (*x509.CertPool, []File, error) {
 		return nil, nil, err
 	}
 	data = authority.OnlyCertificates(data)
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(data) {
-		return nil, nil, fmt.Errorf("%s has no certificate in PEM", path)
+	authorities, err := parseAuthorities(data)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s %w", path, err)
 	}
 
 	p.Files = append(p.Files, File{authorityFile, data, Everyone})
-	return roots, []File{{trustFile, data, Everyone}}, nil
+	return authorities, []File{{trustFile, data, Everyone}}, nil
 }
 
 // readCertificate fails unless a client would accept the certificate for each of the names.
-func readCertificate(certPath, keyPath string, names []string, check x509.VerifyOptions) (authority.Pair, error) {
+func readCertificate(certPath, keyPath string, names []string, v verifier) (authority.Pair, error) {
 	chain, certErr := secretfile.Read(certPath)
 	key, keyErr := secretfile.Read(keyPath)
 	if err := errors.Join(certErr, keyErr); err != nil {
@@ -126,27 +125,5 @@ func readCertificate(certPath, keyPath string, names []string, check x509.Verify
 	}
 
 	// The certificate's file may have the key too, and its copy is public.
-	return authority.Pair{Certificate: authority.OnlyCertificates(chain), Key: key}, verify(pair, names, check)
-}
-
-func verify(pair tls.Certificate, names []string, check x509.VerifyOptions) error {
-	check.Intermediates = x509.NewCertPool()
-	for _, der := range pair.Certificate[1:] {
-		intermediate, err := x509.ParseCertificate(der)
-		if err != nil {
-			return err
-		}
-		check.Intermediates.AddCert(intermediate)
-	}
-
-	for _, check.DNSName = range names {
-		_, err := pair.Leaf.Verify(check)
-		if errors.As(err, new(x509.UnknownAuthorityError)) {
-			return fmt.Errorf("%w: give that authority's certificate with --ca-file", err)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return authority.Pair{Certificate: authority.OnlyCertificates(chain), Key: key}, v.verify(pair, names)
 }

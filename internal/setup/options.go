@@ -61,8 +61,18 @@ type Options struct {
 	Now     time.Time
 }
 
-// dnsName is narrower than a host in a setting, because it also goes into a certificate and names a folder.
-var dnsName = regexp.MustCompile(`^[a-z0-9_]([a-z0-9_-]{0,62})(\.[a-z0-9_][a-z0-9_-]{0,62})*$`)
+// dnsLabel is one part of a host name (RFC 1123). That is narrower than a host in a setting, because Java's clients refuse
+// to verify a certificate for any other name. A host also names a folder.
+var dnsLabel = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+
+const maxHostBytes = 253
+
+func isHostName(host string) bool {
+	labels := strings.Split(host, ".")
+	isWellFormed := !slices.ContainsFunc(labels, func(label string) bool { return !dnsLabel.MatchString(label) })
+	looksLikeAddress := strings.Trim(labels[len(labels)-1], "0123456789") == ""
+	return isWellFormed && !looksLikeAddress && len(host) <= maxHostBytes
+}
 
 // ParseHosts reads a list of host names and IP addresses.
 func ParseHosts(text string) (hosts []string, _ error) {
@@ -74,7 +84,9 @@ func ParseHosts(text string) (hosts []string, _ error) {
 		}
 
 		switch {
-		case notIP != nil && !dnsName.MatchString(host), ip.Zone() != "":
+		case strings.Contains(host, "_"):
+			return nil, fmt.Errorf("%q has an underscore, which Java's clients refuse: give a name of letters, digits and hyphens", given)
+		case notIP != nil && !isHostName(host), ip.Zone() != "":
 			return nil, fmt.Errorf("%q is not a host name in ASCII or an IP address, without a scheme or port", given)
 		case location.IsWildcard(host):
 			return nil, fmt.Errorf("clients cannot connect to %s: give a name or address of the machine", host)

@@ -268,6 +268,7 @@ func TestHostsAreThoseThatACertificateAndAFolderCanHave(t *testing.T) {
 	for text, want := range map[string]string{
 		" A.example.com., b;10.0.0.3 ": "a.example.com b 10.0.0.3", "[::1],b,c": "::1 b c",
 		"a,b": "", "a,b,A": "", "a,b,admin": "", "a,b,..": "", "a,b,c/d": "", "a,b,c:9093": "", "a,b,0.0.0.0": "", "a,b,é": "",
+		"a,b,kafka_1": "", "a,b,c-": "", "a,b,10.0.0.256": "", "a,b,c" + strings.Repeat(".c", 127): "",
 	} {
 		if got, _ := ParseMachines(text); strings.Join(got, " ") != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)

@@ -104,7 +104,7 @@ func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[strin
 			writes[userPrefix+name] = after
 		}
 
-		for _, name := range s.lastSuperUsers(fields, writes) {
+		for _, name := range s.keepSuperUser(fields, writes) {
 			rejected[name] = ErrLastSuperUser
 			delete(writes, userPrefix+name)
 		}
@@ -116,19 +116,32 @@ func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[strin
 	return rejected, err
 }
 
-// lastSuperUsers returns the super users that writes delete, if none would be left. An update is written only if the
-// hash is unchanged, so two deletions cannot each count on the other's user.
-func (s *Store) lastSuperUsers(fields, writes map[string]string) (deleted []string) {
+// keepSuperUser returns the super users that writes delete, if none would be left. Otherwise it adds the unchanged
+// record of a remaining one to writes. An update fails if one of its fields has changed, so two concurrent deletions
+// cannot each count on the other's user.
+func (s *Store) keepSuperUser(fields, writes map[string]string) (refused []string) {
+	var deleted []string
+	var remaining, remainingRecord string
 	for _, name := range s.superUsers {
 		record, isWritten := writes[userPrefix+name]
-		switch {
-		case !isWritten && fields[userPrefix+name] != "", record != "":
-			return nil
-		case isWritten:
+		if !isWritten {
+			record = fields[userPrefix+name]
+		}
+
+		if record != "" {
+			remaining, remainingRecord = name, record
+		} else if isWritten {
 			deleted = append(deleted, name)
 		}
 	}
-	return deleted
+
+	if remaining == "" {
+		return deleted
+	}
+	if len(deleted) > 0 {
+		writes[userPrefix+remaining] = remainingRecord
+	}
+	return nil
 }
 
 func newSecret() string { return rand.Text() + rand.Text() }

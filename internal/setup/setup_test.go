@@ -2,7 +2,6 @@ package setup
 
 import (
 	"bytes"
-	"crypto/x509"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -119,10 +118,10 @@ func TestEachMachineHasOnlyItsOwnKeys(t *testing.T) {
 
 func verifyCertificate(t *testing.T, folder, host string, at time.Time) {
 	t.Helper()
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(contents(t, folder)[trustFile]))
-	_, err := readCertificate(filepath.Join(folder, certificateFile), filepath.Join(folder, keyFile),
-		[]string{host, "localhost"}, x509.VerifyOptions{Roots: roots, CurrentTime: at})
+	authorities, err := parseAuthorities([]byte(contents(t, folder)[trustFile]))
+	must(t, err)
+	_, err = readCertificate(filepath.Join(folder, certificateFile), filepath.Join(folder, keyFile),
+		[]string{host, "localhost"}, verifier{authorities: authorities, now: at})
 	must(t, err)
 }
 

@@ -63,8 +63,8 @@ func (h *httpService) guard() web.Guard {
 	g := web.Guard{
 		Hosts:     h.cfg.HTTP.Hosts(),
 		IsExposed: !h.ports.httpAddr().IP.IsLoopback(),
-		OnlyLocal: !h.cfg.AuthenticatesHTTP() && !h.cfg.AllowAnonymous,
-		Audit:     h.audit,
+		HasLogins: h.cfg.AuthenticatesHTTP(), AllowsAnonymous: h.cfg.AllowAnonymous,
+		Audit: h.audit,
 	}
 	for _, l := range h.cfg.Broker.Listeners() {
 		g.Hosts = append(g.Hosts, l.AdvertisedHost)
@@ -93,8 +93,9 @@ func (h *httpService) open(a *authentication) {
 	auth := a.httpAuth(h.ports.httpAddr())
 	o := web.Options{
 		NotReady: h.withProgress(h.health.notReady), Notes: h.health.notes,
-		Metrics: h.notingScrapes(), Profiles: h.cfg.HTTP.Pprof,
-		Access: h.access, Auth: auth,
+		Metrics: h.notingScrapes(h.metrics.Handler()), PublicMetrics: h.notingScrapes(h.metrics.PublicHandler()),
+		Profiles: h.cfg.HTTP.Pprof,
+		Access:   h.access, Auth: auth,
 		Identify: h.health.identify, Registry: h.schemaAPI(),
 	}
 	h.addCatalog(&o, a)

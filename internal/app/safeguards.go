@@ -14,8 +14,7 @@ const (
 )
 
 // notingScrapes serves the metrics, and remembers when it last did.
-func (p *process) notingScrapes() http.Handler {
-	metrics := p.metrics.Handler()
+func (p *process) notingScrapes(metrics http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p.lastScrape.Store(new(time.Now()))
 		metrics.ServeHTTP(w, r)

@@ -154,7 +154,8 @@ func httpSecuritySettings() []setting {
 	return append(rows,
 		setting{name: httpGroup + "anonymous-metrics", def: "false",
 			field: func(c *Config) any { return &c.Login.AnonymousMetrics },
-			doc:   "Serves /metrics without a login when [authentication](authentication.md#the-http-port) is on."},
+			doc: "Serves the metrics that name no topic or group without a [login](authentication.md#the-http-port), " +
+				"and while a login cannot be checked."},
 		setting{name: httpGroup + "token-lifetime", def: "1h",
 			field: func(c *Config) any { return &c.Login.TokenLifetime }, check: atLeast(1000),
 			doc: "Lifetime of the access tokens that query engines get for a user's name and password. " +

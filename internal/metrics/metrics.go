@@ -5,10 +5,12 @@ package metrics
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 )
 
 // Options configures Metrics. The functions are called at each scrape.
@@ -156,8 +158,27 @@ func addSnapshots(r *registry, o Options) {
 }
 
 // Handler serves the metrics in Prometheus's formats.
-func (m *Metrics) Handler() http.Handler {
-	h := promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4})
+func (m *Metrics) Handler() http.Handler { return m.handlerFor(m.registry) }
+
+// PublicHandler is Handler without the series that name a topic, a group or the location of a backup.
+func (m *Metrics) PublicHandler() http.Handler {
+	return m.handlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		families, err := m.registry.Gather()
+		return slices.DeleteFunc(families, hasNames), err
+	}))
+}
+
+func hasNames(family *dto.MetricFamily) bool {
+	isName := func(label *dto.LabelPair) bool {
+		return slices.Contains([]string{"topic", "group", "location"}, label.GetName())
+	}
+	return slices.ContainsFunc(family.GetMetric(), func(series *dto.Metric) bool {
+		return slices.ContainsFunc(series.GetLabel(), isName)
+	})
+}
+
+func (m *Metrics) handlerFor(gatherer prometheus.Gatherer) http.Handler {
+	h := promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{MaxRequestsInFlight: 4})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m.topics.prune()
 		m.cache.refresh()

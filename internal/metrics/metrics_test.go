@@ -238,3 +238,17 @@ func TestScrapeShowsGroupsOfAnyName(t *testing.T) {
 		}
 	}
 }
+
+func TestPublicMetricsNameNoTopicOrGroup(t *testing.T) {
+	o := full()
+	o.Partitions = func() []Partition { return []Partition{{Topic: "salaries"}} }
+	m := New(o)
+	m.Process.Up(true)
+
+	w := httptest.NewRecorder()
+	m.PublicHandler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+	public := w.Body.String()
+	if !strings.Contains(scrape(t, m), "salaries") || strings.Contains(public, "salaries") || !strings.Contains(public, "korvet_") {
+		t.Errorf("the public metrics are\n%s", public)
+	}
+}

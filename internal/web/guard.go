@@ -1,7 +1,9 @@
 package web
 
 import (
+	"context"
 	"crypto/x509"
+	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -29,18 +31,23 @@ type Guard struct {
 	// IsExposed says that the port listens beyond loopback. Its clients then use the names of their network, such as
 	// those of a compose file or of Kubernetes, which no public site can have.
 	IsExposed bool
-	// OnlyLocal refuses what a proxy passes on, because the port has no login and is meant for its own machine.
-	OnlyLocal bool
+	// HasLogins and AllowsAnonymous are from the settings. Without either, the port is meant for its own machine.
+	HasLogins, AllowsAnonymous bool
 	// Audit gets the refusals, and may be nil.
 	Audit *audit.Log
 }
 
-// protect passes on only the requests that the guard admits. Health checks are exempt, because load balancers send them
-// with any Host.
+// protect passes on only the requests that the guard admits. Load balancers send health checks with any Host and
+// without a login, so those pass too, but are marked as a stranger's.
 func (g *Guard) protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		reason := g.refusal(r)
-		if reason == "" || isHealthCheck(r) {
+		if isHealthCheck(r) {
+			isStranger := reason != "" || g.HasLogins && !isFromOwnMachine(r)
+			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), strangerKey{}, isStranger)))
+			return
+		}
+		if reason == "" {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -58,10 +65,26 @@ func (g *Guard) protect(next http.Handler) http.Handler {
 
 func isHealthCheck(r *http.Request) bool { return r.URL.Path == "/livez" || r.URL.Path == "/readyz" }
 
+type strangerKey struct{}
+
+// isStranger reports whether the sender of a health check may learn only its status.
+func isStranger(r *http.Request) bool { return r.Context().Value(strangerKey{}) == true }
+
+func isFromOwnMachine(r *http.Request) bool {
+	switch local := r.Context().Value(http.LocalAddrContextKey).(type) {
+	case *net.UnixAddr:
+		return true
+	case *net.TCPAddr:
+		caller := anonymousCaller(r).Address
+		return !endpoint.IsProxied(r) && (caller.IsLoopback() || local.IP.Equal(caller.AsSlice()))
+	}
+	return false
+}
+
 // refusal returns why a request may not use the port, or "".
 func (g *Guard) refusal(r *http.Request) string {
 	switch {
-	case g.OnlyLocal && endpoint.IsProxied(r):
+	case !g.HasLogins && !g.AllowsAnonymous && endpoint.IsProxied(r):
 		return "without logins this port serves only the broker's own machine, and no proxy: enable logins, " +
 			"or set korvet.allow-anonymous=true"
 	case !g.allowsHost(hostname(r.Host)):

@@ -2,7 +2,9 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"crypto/x509"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -50,8 +52,8 @@ func TestOneGuardProtectsEveryRoute(t *testing.T) {
 		"an opaque origin":   {header: "Origin null", refusal: foreignSite},
 		"embedded elsewhere": {header: "Sec-Fetch-Site cross-site", refusal: foreignSite},
 
-		"a proxy":             {header: "X-Forwarded-For 192.0.2.1"},
-		"an unintended proxy": {header: "X-Forwarded-Proto https", guard: Guard{OnlyLocal: true}, refusal: "allow-anonymous"},
+		"a proxy":             {header: "X-Forwarded-For 192.0.2.1", guard: Guard{AllowsAnonymous: true}},
+		"an unintended proxy": {header: "X-Forwarded-Proto https", refusal: "allow-anonymous"},
 	} {
 		server := guarded(c.guard)
 		for _, path := range []string{
@@ -94,6 +96,46 @@ func TestOtherSitesCanLinkOnlyToPages(t *testing.T) {
 		guarded(Guard{}).ServeHTTP(w, r)
 		if w.Code != want {
 			t.Errorf("%s: got %d, want %d", target, w.Code, want)
+		}
+	}
+}
+
+func TestAStrangerGetsOnlyTheStatusOfReadyz(t *testing.T) {
+	const own, problem = "192.0.2.1", "cannot reach 10.0.0.9"
+	problems := func() []string { return []string{problem} }
+	none := func() []string { return nil }
+
+	for name, c := range map[string]struct {
+		hasLogins, isProxied bool
+		from, host           string
+		isTold               bool
+	}{
+		"without logins":      {from: "192.0.2.2", isTold: true},
+		"a rebound page":      {from: "127.0.0.1", host: "rebound.example"},
+		"on loopback":         {hasLogins: true, from: "127.0.0.1", isTold: true},
+		"at its own address":  {hasLogins: true, from: own, isTold: true},
+		"another machine":     {hasLogins: true, from: "192.0.2.2"},
+		"a proxy on loopback": {hasLogins: true, from: "127.0.0.1", isProxied: true},
+	} {
+		for status, o := range map[int]Options{
+			http.StatusServiceUnavailable: {NotReady: problems}, http.StatusOK: {NotReady: none, Notes: problems},
+		} {
+			s := New(Guard{HasLogins: c.hasLogins, AllowsAnonymous: !c.hasLogins}, nil, nil, nil)
+			o.Metrics = http.NotFoundHandler()
+			s.Open(o)
+
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(own)})
+			r := httptest.NewRequestWithContext(ctx, http.MethodGet, "http://"+cmp.Or(c.host, own)+"/readyz", nil)
+			r.RemoteAddr = c.from + ":1000"
+			if c.isProxied {
+				r.Header.Set("Via", "1.1 proxy")
+			}
+			w := httptest.NewRecorder()
+			s.http.Handler.ServeHTTP(w, r)
+
+			if w.Code != status || strings.Contains(w.Body.String(), problem) != c.isTold {
+				t.Errorf("%s: %d %s", name, w.Code, w.Body)
+			}
 		}
 	}
 }

@@ -27,6 +27,8 @@ type Options struct {
 	Identify func(http.Header)
 	// Metrics serves /metrics.
 	Metrics http.Handler
+	// PublicMetrics serves those that name no topic or group. It is needed only with Auth.AnonymousMetrics.
+	PublicMetrics http.Handler
 	// Profiles enables /debug/pprof/.
 	Profiles bool
 	// Catalog serves the paths below /iceberg, with that prefix stripped. It may be nil.
@@ -76,21 +78,29 @@ func (o *Options) withConsole(services http.Handler) http.Handler {
 func (o *Options) healthChecks() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		if o.Identify != nil {
 			o.Identify(w.Header())
 		}
 		if reasons := o.NotReady(); len(reasons) > 0 {
-			writeText(w, http.StatusServiceUnavailable, strings.Join(reasons, "\n"))
+			writeText(w, http.StatusServiceUnavailable, strings.Join(shownTo(r, reasons), "\n"))
 			return
 		}
 		lines := []string{"ok"}
 		if o.Notes != nil {
-			lines = append(lines, o.Notes()...)
+			lines = append(lines, shownTo(r, o.Notes())...)
 		}
 		writeText(w, http.StatusOK, strings.Join(lines, "\n"))
 	})
 	return mux
+}
+
+// shownTo keeps problems, which have addresses and error messages, from strangers.
+func shownTo(r *http.Request, problems []string) []string {
+	if len(problems) > 0 && isStranger(r) {
+		return []string{"there is a problem: see the console, the log, or /readyz on the broker's own machine"}
+	}
+	return problems
 }
 
 func (o *Options) routes() http.Handler {

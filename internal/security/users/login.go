@@ -95,7 +95,7 @@ func (s *Store) CheckPassword(ctx context.Context, name, password string) (*secu
 	proven := c.Accepts(clientKey) && !strings.Contains(password, "\x00") // HMAC ignores a key's trailing zeros
 	id, err := s.Finish(name, c, proven)
 	if err == nil {
-		id.IssueToken, id.StartSession = s.tokenIssuer(name, clientKey), s.sessionStarter(name, clientKey)
+		id.IssueToken, id.StartSession = s.tokenIssuer(name, clientKey, s.now()), s.sessionStarter(name, clientKey)
 	}
 	return id, err
 }

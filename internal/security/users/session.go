@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/go-jose/go-jose/v4/jwt"
+
 	"github.com/korvet-io/korvet/internal/security"
 )
 
@@ -57,7 +59,8 @@ func (s *Store) SessionLabel() (string, error) {
 // sessionStarter implements security.Identity.StartSession.
 func (s *Store) sessionStarter(name string, clientKey []byte) func(time.Duration) (string, error) {
 	return func(lifetime time.Duration) (string, error) {
-		return s.seal(sessionKey, name, rand.Text(), clientKey, lifetime)
+		claims := tokenClaims{Claims: jwt.Claims{Subject: name, ID: rand.Text()}, ClientKey: clientKey}
+		return s.seal(sessionKey, claims, lifetime)
 	}
 }
 

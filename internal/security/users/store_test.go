@@ -91,3 +91,33 @@ func TestConcurrentDeletionsLeaveASuperUser(t *testing.T) {
 		}
 	}
 }
+
+func TestATokenCannotBeRenewedForEver(t *testing.T) {
+	const lifetime = time.Hour
+	f := newFixture(t)
+	s := f.open()
+	_ = f.apply(s, f.creation("ann"))
+	id, err := s.CheckPassword(t.Context(), "ann", "secret")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for age := time.Duration(0); ; age += lifetime / 2 {
+		token, err := id.IssueToken(lifetime)
+		if (err != nil) != (age > maxRenewal) {
+			t.Fatalf("a renewal after %v: %v", age, err)
+		}
+		if err != nil {
+			return
+		}
+
+		f.now = f.now.Add(lifetime / 2)
+		if err := s.hash.Refresh(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		id, err = s.CheckToken(token)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -13,11 +13,19 @@ import (
 // ErrForeignToken rejects a token that does not have the form of korvet's own.
 var ErrForeignToken error = &security.LoginError{Reason: "the token was not issued by korvet"}
 
+// maxRenewal is how long after a login by password its tokens can be exchanged for new ones. It bounds the use of a
+// stolen token. Iceberg's Java client sends its password again when an exchange fails.
+const maxRenewal = 12 * time.Hour
+
+var errNotRenewable = &security.LoginError{Reason: "the token's login is too old to be renewed"}
+
 // tokenClaims are the content of an access token, which is an encrypted JWT. The SCRAM client key follows only from the
 // password. So a copy of Redis is not enough to forge a token, and a new password revokes the old tokens.
 type tokenClaims struct {
 	jwt.Claims
 	ClientKey []byte `json:"client_key"`
+	// LoginTime is when the user gave the password. A renewal keeps it.
+	LoginTime *jwt.NumericDate `json:"auth_time,omitempty"`
 }
 
 // The purposes of the keys that encrypt tokens.
@@ -29,11 +37,17 @@ const (
 func (s *snapshot) key(purpose string) []byte { return SHA256.HMAC(s.secret, purpose) }
 
 // tokenIssuer implements security.Identity.IssueToken.
-func (s *Store) tokenIssuer(name string, clientKey []byte) func(time.Duration) (string, error) {
-	return func(lifetime time.Duration) (string, error) { return s.seal(tokenKey, name, "", clientKey, lifetime) }
+func (s *Store) tokenIssuer(name string, clientKey []byte, login time.Time) func(time.Duration) (string, error) {
+	return func(lifetime time.Duration) (string, error) {
+		if s.now().Sub(login) > max(maxRenewal, lifetime) {
+			return "", errNotRenewable
+		}
+		claims := tokenClaims{Claims: jwt.Claims{Subject: name}, ClientKey: clientKey, LoginTime: jwt.NewNumericDate(login)}
+		return s.seal(tokenKey, claims, lifetime)
+	}
 }
 
-func (s *Store) seal(purpose, name, id string, clientKey []byte, lifetime time.Duration) (string, error) {
+func (s *Store) seal(purpose string, claims tokenClaims, lifetime time.Duration) (string, error) {
 	snap, err := s.current()
 	if err != nil {
 		return "", err
@@ -42,8 +56,8 @@ func (s *Store) seal(purpose, name, id string, clientKey []byte, lifetime time.D
 	if err != nil {
 		return "", fmt.Errorf("encrypt token: %w", err)
 	}
-	claims := jwt.Claims{Subject: name, ID: id, Expiry: jwt.NewNumericDate(s.now().Add(lifetime))}
-	return jwt.Encrypted(encrypter).Claims(tokenClaims{claims, clientKey}).Serialize()
+	claims.Expiry = jwt.NewNumericDate(s.now().Add(lifetime))
+	return jwt.Encrypted(encrypter).Claims(claims).Serialize()
 }
 
 // CheckToken verifies a token that any process of the cluster issued. The errors are *security.LoginError and
@@ -54,7 +68,8 @@ func (s *Store) CheckToken(token string) (*security.Identity, error) {
 		return nil, err
 	}
 	id := s.identity(claims.Subject, u.ID)
-	id.Expires, id.IssueToken = claims.Expiry.Time(), s.tokenIssuer(claims.Subject, claims.ClientKey)
+	id.Expires = claims.Expiry.Time()
+	id.IssueToken = s.tokenIssuer(claims.Subject, claims.ClientKey, claims.LoginTime.Time())
 	return id, nil
 }
 

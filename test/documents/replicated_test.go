@@ -126,7 +126,7 @@ func TestSecuringARunningCluster(t *testing.T) {
 		return fmt.Sprintf("korvet server --korvet.broker.id=%d --korvet.peer-secret-file=secret", id)
 	}
 	for id, m := range machines {
-		write(t, filepath.Join(m.dir, "secret"), "the secret of the three machines")
+		write(t, filepath.Join(m.dir, "secret"), "7c1e5b09a4d83f62e0b7915dc48a36f2")
 		m.start(t, server(id))
 	}
 	for _, m := range machines {

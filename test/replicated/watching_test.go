@@ -264,7 +264,7 @@ func TestCommandsWorkOnAnyMachine(t *testing.T) {
 	requireFittingAdvice(t, asking.await("doctor", 0, "maxmemory differs", "disk: "+follower.DataDir))
 
 	otherSecret := filepath.Join(t.TempDir(), "secret")
-	must(t, os.WriteFile(otherSecret, []byte("the secret of another cluster"), 0o600))
+	must(t, os.WriteFile(otherSecret, []byte("7c1e5b09a4d83f62e0b7915dc48a36f2"), 0o600))
 	stranger := elsewhere.with("--korvet.peer-secret-file=" + otherSecret)
 	for _, line := range []string{"cluster info", "doctor", "redis proxy --listen 127.0.0.1:0", "users list"} {
 		stranger.expect(line, 1, "the peer secrets differ")

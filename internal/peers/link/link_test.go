@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	oldSecret = "0123456789abcdef-old"
-	newSecret = "0123456789abcdef-new"
+	oldSecret = "0123456789abcdef-the-old"
+	newSecret = "0123456789abcdef-the-new"
 )
 
 func secretOf(t *testing.T, text string) *Secret {
@@ -81,7 +81,10 @@ func TestBothEndsMustProveASecretThatTheOtherAccepts(t *testing.T) {
 func TestABadSecretFileIsRefusedAndNotQuoted(t *testing.T) {
 	for text, want := range map[string]string{
 		" \n\n":                             "empty",
-		oldSecret + "\nhunter2\n":           "line 2 has fewer than 16",
+		oldSecret + "\nhunter2\n":           "line 2 has fewer than 24",
+		"hunter2hunter2hunter2hunter2":      "not random",
+		"abababcabcaacbbacbcabcbacb":        "not random",
+		"change-me-before-production1":      "not random",
 		"# the secret of the peers\n":       "line 1 looks like a comment",
 		"-----BEGIN PRIVATE KEY-----\n":     "line 1 looks like a comment",
 		strings.Repeat(oldSecret+"\n", 100): "more than 8 lines",

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +22,9 @@ import (
 const (
 	// MinSecretLength is the length of the shortest secret, in bytes. Anyone who connects sees a key that is derived
 	// from the secret, and can test guesses against it.
-	MinSecretLength = 16
+	MinSecretLength = 24
+	// minDistinct characters are in any random text of that length, even in hexadecimal digits.
+	minDistinct = 7
 	// maxSecrets bounds the lines of a secret file.
 	maxSecrets = 8
 	// stretching is the number of PBKDF2 rounds, which take some tens of milliseconds.
@@ -97,6 +100,8 @@ func parseSecrets(text string) (secrets []string, _ error) {
 		case len(secret) < MinSecretLength:
 			return nil, fmt.Errorf("the secret on line %d has fewer than %d characters: make one with `openssl rand -hex 32`",
 				number, MinSecretLength)
+		case isGuessable(secret):
+			return nil, fmt.Errorf("the secret on line %d is not random: make one with `openssl rand -hex 32`", number)
 		case len(secrets) == maxSecrets:
 			return nil, fmt.Errorf("it has more than %d lines, and every line is a secret", maxSecrets)
 		}
@@ -107,6 +112,16 @@ func parseSecrets(text string) (secrets []string, _ error) {
 	}
 	return secrets, nil
 }
+
+// isGuessable recognizes what people type instead of a random text: words, a repetition, or a few characters.
+func isGuessable(secret string) bool {
+	distinct := len(slices.Compact(slices.Sorted(slices.Values([]byte(secret)))))
+	repeatsItsStart := strings.Contains(secret[1:], secret[:MinSecretLength/3])
+	return distinct < minDistinct || repeatsItsStart || words.MatchString(secret)
+}
+
+// words matches three or more words in lower case, with separators between them.
+var words = regexp.MustCompile(`^[A-Z]?[a-z]+([ ._-]+[a-z]+){2,}[0-9!]{0,4}$`)
 
 // latest holds the keys that this process derived last. Each of its Redis clients has a Secret of its own, and doctor
 // opens a dozen at once.

@@ -40,9 +40,6 @@ func (s *storeHealth) checkAtStart(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s=%s: %w", backend.RemotePathSetting, r.Path, err)
 	}
-	if warning := objstore.Warning(objects); warning != "" {
-		s.log.Warn(warning)
-	}
 
 	err = s.check(ctx, objects)
 	switch {

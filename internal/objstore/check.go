@@ -43,14 +43,6 @@ func Check(ctx context.Context, s Store, folder string) error {
 	return nil
 }
 
-// Warning names a setting that a store follows only in part, or returns "".
-func Warning(s Store) string {
-	if w, ok := s.(interface{ warning() string }); ok {
-		return w.warning()
-	}
-	return ""
-}
-
 // Unusable reports whether an error of Check persists until an operator acts.
 func Unusable(err error) bool {
 	for _, kind := range []error{ErrDenied, ErrNoBucket, ErrElsewhere, ErrNoStore, ErrUnsuitable, ErrDirectory} {

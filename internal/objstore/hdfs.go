@@ -33,8 +33,6 @@ func openHDFS(location string, o HDFS) (Store, error) {
 	return &hdfsStore{cluster: cluster, origin: "hdfs://" + authority, root: "/" + strings.Trim(dir, "/")}, nil
 }
 
-func (h *hdfsStore) warning() string { return h.cluster.Warning }
-
 func (h *hdfsStore) makePrivate() { h.cluster.MakePrivate() }
 
 // at calls do with the path of a location, and wraps the error.

@@ -87,7 +87,7 @@ func startSecureHDFS(t *testing.T, nameNodes int, protection string, more ...str
 		"dfs.namenode.kerberos.principal="+principal, "dfs.namenode.keytab.file="+servers,
 		"dfs.datanode.kerberos.principal="+principal, "dfs.datanode.keytab.file="+servers,
 		"dfs.web.authentication.kerberos.principal=HTTP/localhost@"+kdc.Realm, "ignore.secure.ports.for.testing=true",
-		"hadoop.rpc.protection="+protection, "dfs.data.transfer.protection="+protection)...)
+		"hadoop.rpc.protection="+protection+",authentication", "dfs.data.transfer.protection="+protection)...)
 
 	keytab = kdc.AddPrincipals("korvet")
 	cache := filepath.Join(c.dir, "tickets")

@@ -42,9 +42,6 @@ type Options struct {
 
 // Cluster is one name service. It is safe for concurrent use, and need not be closed.
 type Cluster struct {
-	// Warning names a setting of Hadoop's that is only partly followed, or is empty.
-	Warning string
-
 	nameNodes   []string
 	hint        string // follows the error if no name node answers
 	client      hdfs.ClientOptions

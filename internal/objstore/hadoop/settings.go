@@ -123,13 +123,14 @@ func (c *Cluster) chooseLogin(conf hadoopconf.HadoopConf, o Options) error {
 		return errors.New("hadoop.security.authentication is kerberos, but dfs.namenode.kerberos.principal is not set")
 	}
 
+	// The client library protects only the name node's responses.
+	if protection := strings.ToLower(conf[rpcProtection]); protection != "" && !strings.Contains(protection, "authentication") {
+		return fmt.Errorf("korvet cannot sign or encrypt its requests to the name node, which hold file names but no records: "+
+			"to accept that, set %s=%s,authentication in korvet's copy of core-site.xml", rpcProtection, protection)
+	}
+
 	principal, err := keytabPrincipal(o)
 	c.login = krbclient.New(krbclient.Options{Keytab: o.Keytab, Principal: principal})
-
-	if protection := strings.ToLower(conf[rpcProtection]); protection != "" && !strings.Contains(protection, "authentication") {
-		c.Warning = rpcProtection + "=" + protection + " covers only the name node's responses: " +
-			"korvet's requests, which hold file names but no records, are neither signed nor encrypted"
-	}
 	return err
 }
 

@@ -84,14 +84,14 @@ func TestAShortHostNameFindsItsFullPrincipal(t *testing.T) {
 	}
 }
 
-func TestUnprotectedRequestsGetAWarning(t *testing.T) {
-	for protection, warns := range map[string]bool{"": false, "authentication,privacy": false, "PRIVACY": true} {
+func TestUnprotectedRequestsAreRefused(t *testing.T) {
+	for protection, isRefused := range map[string]bool{"": false, "authentication,privacy": false, "PRIVACY": true} {
 		var c Cluster
 		err := c.chooseLogin(hadoopconf.HadoopConf{
 			"hadoop.security.authentication": "kerberos", "dfs.namenode.kerberos.principal": "nn/_HOST", rpcProtection: protection,
 		}, Options{})
-		if err != nil || (c.Warning != "") != warns {
-			t.Errorf("%s: %q, %v", protection, c.Warning, err)
+		if (err != nil) != isRefused {
+			t.Errorf("%s: %v", protection, err)
 		}
 	}
 }

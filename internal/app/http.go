@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"os"
 	"sync"
@@ -43,8 +44,13 @@ type httpService struct {
 func (h *httpService) start(a *authentication) {
 	docs := docsite.Handler(manual.Builtin, h.servesConsole())
 	h.server = web.New(h.guard(), h.withProgress(h.state.list), docs, a.logins.httpErrorLog())
+
+	socket := h.limitPerAddress(h.ports.http)
+	if certificate := h.ports.certificates[web.ListenerName]; certificate != nil {
+		socket = tls.NewListener(socket, certificate.Config())
+	}
 	h.running.Go(func() {
-		if err := h.server.Serve(h.ports.http); err != nil {
+		if err := h.server.Serve(socket); err != nil {
 			h.fail(err)
 		}
 	})

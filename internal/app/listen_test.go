@@ -2,6 +2,7 @@ package app
 
 import (
 	"errors"
+	"log/slog"
 	"net"
 	"strconv"
 	"strings"
@@ -47,4 +48,39 @@ func TestNoPortOpensForStrangers(t *testing.T) {
 	if err := p.open(); err == nil || !strings.Contains(err.Error(), "korvet.allow-anonymous=true") || len(p.kafka) > 0 {
 		t.Errorf("opened %d ports, with the error %v", len(p.kafka), err)
 	}
+}
+
+func TestAnAddressGetsOnlyItsShareOfAPortsConnections(t *testing.T) {
+	socket, err := listen("port", "127.0.0.1", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	p := &process{cfg: *load(t, "--korvet.broker.max-connections-per-ip=1"), log: slog.New(slog.DiscardHandler)}
+	limited := (&httpService{process: p, current: func() *parts { return nil }}).limitPerAddress(socket)
+
+	accepted := make(chan net.Conn)
+	go func() {
+		for conn, err := limited.Accept(); err == nil; conn, err = limited.Accept() {
+			accepted <- conn
+		}
+	}()
+	dial := func() net.Conn {
+		conn, err := net.Dial("tcp", socket.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		return conn
+	}
+
+	dial()
+	first := <-accepted
+	if _, err := dial().Read(make([]byte, 1)); err == nil {
+		t.Error("a second connection was served")
+	}
+
+	_ = first.Close()
+	dial()
+	_ = (<-accepted).Close()
 }

@@ -3,7 +3,6 @@ package app
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -61,9 +60,6 @@ func (p *ports) open() (err error) {
 		return err
 	}
 	p.cfg.HTTP.Port = portOf(p.http)
-	if certificate := p.certificates[web.ListenerName]; certificate != nil {
-		p.http = tls.NewListener(p.http, certificate.Config())
-	}
 
 	if !p.cfg.ServesPostgres() {
 		return nil

@@ -42,7 +42,7 @@ func (h *httpService) servePostgres(ctx context.Context, a *authentication) {
 
 	h.log.Info("serving PostgreSQL clients", "url", h.ports.postgresURL(), "tls", o.TLS != nil, "logins", o.Logins != nil)
 	h.postgres.Go(func() {
-		if err := server.Serve(ctx, socket); err != nil {
+		if err := server.Serve(ctx, h.limitPerAddress(socket)); err != nil {
 			h.fail(err)
 		}
 	})

@@ -92,7 +92,8 @@ func brokerSettings() []setting {
 			doc: "Maximum client connections. Further connections wait."},
 		{name: "korvet.broker.max-connections-per-ip", kafka: "max.connections.per.ip", dynamic: true, def: "0",
 			field: func(c *Config) any { return &c.Broker.MaxConnectionsPerIP }, check: between(0, math.MaxInt32),
-			doc: "Maximum connections per address. Further connections are closed. 0 means no limit."},
+			doc: "Maximum connections per address, counted apart for the Kafka listeners, the HTTP port and the PostgreSQL " +
+				"port. Further connections are closed. 0 means no limit."},
 		{name: "korvet.broker.connections-max-idle-ms", kafka: "connections.max.idle.ms", def: "10m",
 			field: func(c *Config) any { return &c.Broker.ConnectionsMaxIdle }, check: atLeast(1000),
 			doc: "Idle time after which a connection is closed."},

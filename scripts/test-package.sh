@@ -135,7 +135,7 @@ rm -r /var/lib/korvet /etc/korvet
 
 echo '== upgrade from the packaging of 0.6.0, whose unedited korvet.yml names a Redis'
 redis=$(free_port)
-redis-server --bind 127.0.0.1 --port "$redis" >/dev/null &
+redis-server --bind 127.0.0.1 --port "$redis" --appendonly yes --dir "$(mktemp -d)" >/dev/null &
 dpkg-deb --raw-extract "$deb" old
 sed -i 's/^Version: .*/&~old/' old/DEBIAN/control
 git -C "$root" show b71c006c:deploy/package/postinstall.sh >old/DEBIAN/postinst

@@ -51,7 +51,7 @@ func newAuthentication(p *process) (*authentication, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.initial, err = readInitialUsers(a.cfg.Login.InitialUsersFile)
+	a.initial, err = readInitialUsers(&a.cfg.Login)
 	if err != nil {
 		return nil, err
 	}

@@ -16,11 +16,30 @@ import (
 const initialUsersPause = time.Second
 
 // readInitialUsers returns nil if the settings name no file.
-func readInitialUsers(path string) (users.Initial, error) {
-	if path == "" {
-		return nil, nil
+func readInitialUsers(c *config.Login) (users.Initial, error) {
+	switch {
+	case c.AdminPasswordFile != "":
+		return readAdministrator(c.AdminPasswordFile)
+	case c.InitialUsersFile != "":
+		return readVerifiers(c.InitialUsersFile)
 	}
+	return nil, nil
+}
 
+// readAdministrator is for tools that cannot compute a verifier, such as Helm.
+func readAdministrator(path string) (users.Initial, error) {
+	password, err := secretfile.ReadText(path)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", config.AdminPasswordSetting, err)
+	}
+	initial, err := users.NewInitial(config.AdminUser, password)
+	if err != nil {
+		return nil, fmt.Errorf("%s=%s: %w", config.AdminPasswordSetting, path, err)
+	}
+	return initial, nil
+}
+
+func readVerifiers(path string) (users.Initial, error) {
 	data, err := secretfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", config.InitialUsersSetting, err)
@@ -68,8 +87,12 @@ func (p *parts) tryInitialUsers(ctx context.Context, initial users.Initial) erro
 		return err
 	}
 
+	cause := config.InitialUsersSetting
+	if p.cfg.Login.AdminPasswordFile != "" {
+		cause = config.AdminPasswordSetting
+	}
 	for _, name := range initial.Names() {
-		p.audit.Record(audit.ByBroker(config.InitialUsersSetting).Changed("create", "user", name))
+		p.audit.Record(audit.ByBroker(cause).Changed("create", "user", name))
 	}
 	p.log.Info("created the first users", "users", strings.Join(initial.Names(), ","))
 	return nil

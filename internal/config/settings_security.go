@@ -34,14 +34,15 @@ func (s SASL) Names() []string {
 
 // Login holds the authentication settings that do not belong to one Kafka listener.
 type Login struct {
-	MaxSession       time.Duration // 0: no limit
-	FailureDelay     time.Duration
-	TokenLifetime    time.Duration // of the HTTP port's access tokens
-	AnonymousMetrics bool
-	OAuth            OAuth
-	Kerberos         Kerberos
-	SubjectRules     string // for client certificates
-	InitialUsersFile string
+	MaxSession        time.Duration // 0: no limit
+	FailureDelay      time.Duration
+	TokenLifetime     time.Duration // of the HTTP port's access tokens
+	AnonymousMetrics  bool
+	OAuth             OAuth
+	Kerberos          Kerberos
+	SubjectRules      string // for client certificates
+	InitialUsersFile  string
+	AdminPasswordFile string
 }
 
 // OAuth is the provider whose tokens are accepted.
@@ -67,6 +68,10 @@ const (
 
 	// InitialUsersSetting names the file of the users with which a cluster begins.
 	InitialUsersSetting = brokerGroup + "sasl.initial-users-file"
+	// AdminPasswordSetting names the file with the first password of AdminUser.
+	AdminPasswordSetting = brokerGroup + "sasl.initial-admin-password-file"
+	// AdminUser is the first user of a secured installation.
+	AdminUser = "admin"
 )
 
 func securitySettings() []setting {
@@ -113,6 +118,8 @@ func saslSettings() []setting {
 		{name: InitialUsersSetting, field: func(c *Config) any { return &c.Login.InitialUsersFile },
 			doc: "File with the [first users](authentication.md#users), as `korvet init` writes it. They are " +
 				"created if the cluster has never had a user."},
+		{name: AdminPasswordSetting, field: func(c *Config) any { return &c.Login.AdminPasswordFile },
+			doc: "File with a password. A cluster that has never had a user gets the user `admin` with it."},
 		{name: oauthGroup + "jwks-endpoint-url", field: func(c *Config) any { return &c.Login.OAuth.KeysURL },
 			check: keysURL, canonical: units.Trim,
 			doc: "URL of the OAuth provider's keys: https, http or `file:///path`."},
@@ -210,6 +217,8 @@ func (c *Config) validateSecurity(add problemFunc) {
 			l.SASL.Mechanisms, "GSSAPI needs "+kerberosGroup+"keytab-file")
 	}
 	c.HTTP.TLS.validate(httpGroup, add)
+	add(c.Login.AdminPasswordFile != "" && c.Login.InitialUsersFile != "", AdminPasswordSetting, c.Login.AdminPasswordFile,
+		"contradicts "+InitialUsersSetting+": remove one of them")
 	if o.KeysURL != "" {
 		const required = "must be set with " + oauthGroup + "jwks-endpoint-url"
 		add(o.Issuer == "", oauthGroup+"expected-issuer", "", required)

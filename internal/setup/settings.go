@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
@@ -23,7 +24,7 @@ const (
 )
 
 // AdminUser is the first user of a secured installation.
-const AdminUser = "admin"
+const AdminUser = config.AdminUser
 
 const (
 	defaultDataDir = "data"

@@ -38,9 +38,10 @@ func (g *guest) join(plane *kubernetes.ControlPlane) {
 
 // The guest is too slow for the three members of a replicated cluster, so the pod uses a Redis on its node.
 func TestOnePodOfTheChartIsReplacedByAnUpgrade(t *testing.T) {
-	const topic = " trips -b korvet-brokers.default.svc.cluster.local:9092"
+	const stranger = " -b korvet-brokers.default.svc.cluster.local:9092 --tls-ca-file /root/ca.crt"
+	const admin = stranger + " --sasl-username admin --sasl-password-file /root/password"
 	g := startGuest(t)
-	g.run("for deb in /pool/*.deb; do dpkg -x $deb /; done; systemd-run redis-server --protected-mode no")
+	g.run("for deb in /pool/*.deb; do dpkg -x $deb /; done; systemd-run redis-server --protected-mode no --appendonly yes --dir /tmp")
 	plane := kubernetes.Start(t)
 	g.join(plane)
 
@@ -55,9 +56,21 @@ func TestOnePodOfTheChartIsReplacedByAnUpgrade(t *testing.T) {
 
 		awaitPod(t, plane, revision)
 		g.await("getent hosts korvet-brokers.default.svc.cluster.local")
-		g.run("echo " + revision + " | /payload/korvet produce" + topic)
+		if revision == "first" { // The upgrade must keep both.
+			g.copySecret(t, plane, "korvet-admin", "password")
+			g.copySecret(t, plane, "korvet-tls", "ca.crt")
+		}
+		g.run("echo " + revision + " | /payload/korvet produce trips" + admin)
 	}
-	g.expect("/payload/korvet consume --from-beginning --exit-at-end 2>/dev/null"+topic, "first\nsecond")
+	g.expect("/payload/korvet consume trips --from-beginning --exit-at-end 2>/dev/null"+admin, "first\nsecond")
+	g.run("! /payload/korvet topics list" + stranger)
+}
+
+// copySecret writes one entry of a Secret to a file in the guest's /root.
+func (g *guest) copySecret(t *testing.T, plane *kubernetes.ControlPlane, name, key string) {
+	var secret struct{ Data map[string]string }
+	plane.Call(t, http.MethodGet, "/api/v1/namespaces/default/secrets/"+name, "", &secret)
+	g.run("base64 -d >/root/" + key + " <<<" + secret.Data[key])
 }
 
 // awaitPod waits until the pod of a revision is ready. No probe may have restarted it.

@@ -32,7 +32,7 @@ func (g *guest) stopContainer() {
 func checkImage(t *testing.T, g *guest) {
 	const confined = "--env KORVET_ALLOW_ANONYMOUS=true --volume data:/var/lib/korvet --volume /backups:/backups " +
 		"--read-only --memory 256m --cap-drop ALL korvet"
-	g.run("! docker run --rm korvet >/tmp/refusal 2>&1; grep KORVET_ALLOW_ANONYMOUS=true /tmp/refusal")
+	g.run("! docker run --rm korvet >/tmp/refusal 2>&1 && grep KORVET_ALLOW_ANONYMOUS=true /tmp/refusal")
 	g.run("install -d -o 10001 /backups")
 	g.startContainer(confined)
 	job := startJob(t, "trips")

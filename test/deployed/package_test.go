@@ -37,6 +37,9 @@ func upgradePackage(t *testing.T, version, redisUsers string) {
 	g.install("korvet.deb")
 	g.expect("systemctl show korvet --property MainPID", pid)
 	job.Produce(t, 1000)
+	if version == "0.6.0" { // The distribution's Redis has no append-only file.
+		g.run("echo KORVET_REDIS_ALLOW_VOLATILE=true >>/etc/korvet/environment")
+	}
 
 	g.reboot()
 	awaitReady(t)

@@ -1,7 +1,6 @@
 package documents
 
 import (
-	"encoding/base64"
 	"fmt"
 	"os"
 	"os/exec"
@@ -80,9 +79,8 @@ func TestTheChartKeepsANumericImageTag(t *testing.T) {
 func TestTheChartsContainersFormACluster(t *testing.T) {
 	t.Parallel()
 	r := render(t, "--set", "replicas=4")
-	secret, err := base64.StdEncoding.DecodeString(r.secret)
-	if err != nil || r.volumes != 1 {
-		t.Fatalf("%d volumes: %v", r.volumes, err)
+	if r.volumes != 1 {
+		t.Fatalf("%d volumes", r.volumes)
 	}
 	var pods []ports
 	var names []string
@@ -100,7 +98,7 @@ func TestTheChartsContainersFormACluster(t *testing.T) {
 		}
 		local := strings.NewReplacer(append(paths, names...)...).Replace
 		write(t, filepath.Join(root, "config", "korvet.yml"), local(r.files["korvet.yml"]))
-		write(t, filepath.Join(root, "peers", "secret"), string(secret))
+		r.mountSecrets(t, root)
 		args, env := r.process(index)
 		commands[index] = func(stdin string, args ...string) *exec.Cmd {
 			cmd := exec.Command(harness.Binary(t))
@@ -124,8 +122,21 @@ func TestTheChartsContainersFormACluster(t *testing.T) {
 		})
 	}
 	for _, p := range pods {
-		program.AwaitOK(t, "http://127.0.0.1:"+p.http+"/readyz")
+		program.AwaitOK(t, "https://127.0.0.1:"+p.http+"/readyz")
 	}
+
+	const trust = "--tls-ca-file=/etc/korvet-tls/ca.crt"
+	if out, err := commands[0]("", "topics", "list", trust, "--timeout=5s").CombinedOutput(); err == nil {
+		t.Errorf("a client without a login got %s", out)
+	}
+	for index, p := range pods {
+		login := commands[index]("", "profile", "create", "admin", "-b", "127.0.0.1:"+p.kafka, trust,
+			"--sasl-username=admin", "--sasl-password-file=/etc/korvet-admin/password")
+		if out, err := login.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+
 	if out, err := commands[3]("hello\n", "produce", "greetings").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -26,7 +26,7 @@ func TestTheChartRestoresOnceOnTheFirstPod(t *testing.T) {
 	}
 	local := strings.NewReplacer(paths...).Replace
 	write(t, filepath.Join(root, "config", "korvet.yml"), local(r.files["korvet.yml"]))
-	write(t, filepath.Join(root, "peers", "secret"), r.secret)
+	r.mountSecrets(t, root)
 	if err := os.Symlink(harness.Binary(t), filepath.Join(root, "korvet")); err != nil {
 		t.Fatal(err)
 	}

@@ -2,9 +2,11 @@ package documents
 
 import (
 	"bytes"
+	"encoding/base64"
 	"io"
 	"os/exec"
 	"path"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -61,8 +63,9 @@ type container struct {
 
 // rendering is the output of the chart for the release k in the namespace n.
 type rendering struct {
-	files    map[string]string // of the ConfigMap
-	secret   string            // in base64; empty if none is generated
+	files    map[string]string            // of the ConfigMap
+	secret   string                       // of the peers, in base64; empty if none is generated
+	secrets  map[string]map[string]string // the data of all Secrets, by their names
 	pod      container
 	init     []container
 	volumes  int      // claimed by each pod
@@ -72,6 +75,7 @@ type rendering struct {
 func render(t *testing.T, args ...string) (r rendering) {
 	t.Helper()
 	rendered := program.Run(t, "helm", append([]string{"template", "k", chart, "--namespace", "n"}, args...)...)
+	r.secrets = map[string]map[string]string{}
 	for manifests := yaml.NewDecoder(bytes.NewReader(rendered)); ; {
 		var m manifest
 		if err := manifests.Decode(&m); err == io.EOF {
@@ -80,16 +84,31 @@ func render(t *testing.T, args ...string) (r rendering) {
 			t.Fatal(err)
 		}
 		switch {
-		case m.Kind == "ConfigMap":
+		case m.Kind == "ConfigMap" && m.Metadata.Name == "k":
 			r.files = m.Data
 		case m.Kind == "Secret":
-			r.secret = m.Data["secret"]
+			r.secrets[m.Metadata.Name] = m.Data
+			r.secret = r.secrets["k-peers"]["secret"]
 		case m.Kind == "StatefulSet":
 			r.pod = m.Spec.Template.Spec.Containers[0]
 			r.init = m.Spec.Template.Spec.Init
 			r.volumes = len(m.Spec.Claims)
 		case m.Spec.Selector["apps.kubernetes.io/pod-index"] == "2":
 			r.external = m
+		}
+	}
+}
+
+// mountSecrets writes each Secret into a folder of root that has the name of its volume.
+func (r rendering) mountSecrets(t *testing.T, root string) {
+	t.Helper()
+	for name, data := range r.secrets {
+		for key, encoded := range data {
+			content, err := base64.StdEncoding.DecodeString(encoded)
+			if err != nil {
+				t.Fatal(err)
+			}
+			write(t, filepath.Join(root, strings.TrimPrefix(name, "k-"), key), string(content))
 		}
 	}
 }
@@ -110,7 +129,11 @@ func (r rendering) process(index int) (args, env []string) {
 func (r rendering) settings(t *testing.T, index int) *config.Config {
 	t.Helper()
 	args, env := r.process(index)
-	return mustLoad(t, config.Sources{File: tempFile(t, r.files[path.Base(args[2])]), Env: env})
+	root := t.TempDir()
+	r.mountSecrets(t, root)
+
+	settings := strings.ReplaceAll(r.files[path.Base(args[2])], "/etc/korvet-admin/", root+"/admin/")
+	return mustLoad(t, config.Sources{File: tempFile(t, settings), Env: env})
 }
 
 // renderChart returns the settings and the external Service of the pod with index 2.
@@ -144,7 +167,7 @@ func TestTheChartServesThePostgresPortIfItIsSet(t *testing.T) {
 
 func TestTheChartAdvertisesEachBrokersLoadBalancer(t *testing.T) {
 	c, service := renderChart(t, "external.enabled=true,external.host=kafka-{id}.example.com,"+
-		"external.annotations.dns=kafka-{id},external.listener.sasl.enabled=true")
+		"external.annotations.dns=kafka-{id},external.listener.sasl.enabled=true,korvet.allow-anonymous=true")
 	l := c.Broker.ExtraListeners[0]
 	if l.AdvertisedHost != "kafka-2.example.com" || l.AdvertisedPort != service.Spec.Ports[0].Port || l.Port != 9094 ||
 		!l.SASL.Enabled || c.Broker.Listeners()[0].SASL.Enabled || service.Metadata.Annotations["dns"] != "kafka-2" {
@@ -154,7 +177,7 @@ func TestTheChartAdvertisesEachBrokersLoadBalancer(t *testing.T) {
 
 func TestTheChartAdvertisesEachBrokersNodePort(t *testing.T) {
 	c, service := renderChart(t, "external.enabled=true,external.type=NodePort,external.allowAnonymous=true,"+
-		"korvet.redis.uri=redis://r,korvet.broker.listeners[0].name=own,korvet.broker.listeners[0].port=9093")
+		"korvet.allow-anonymous=true,korvet.redis.uri=redis://r,korvet.broker.listeners[0].name=own,korvet.broker.listeners[0].port=9093")
 	l := c.Broker.ExtraListeners[1]
 	if l.AdvertisedHost != "192.0.2.7" || l.AdvertisedPort != 31092 || service.Spec.Ports[0].NodePort != 31092 {
 		t.Errorf("listener %+v behind %+v", l, service)
@@ -163,9 +186,10 @@ func TestTheChartAdvertisesEachBrokersNodePort(t *testing.T) {
 
 func TestTheChartRefusesExternalAccessThatCannotWork(t *testing.T) {
 	for values, want := range map[string]string{
-		"external.host=kafka-{id}": "would need no login",
-		"external.host=kafka":      "must name each broker's load balancer",
-		"external.type=ClusterIP":  "must be LoadBalancer or NodePort",
+		"external.host=kafka-{id},korvet.allow-anonymous=true": "would need no login",
+		"external.type=NodePort":                               "list them in security.hosts",
+		"external.host=kafka":                                  "must name each broker's load balancer",
+		"external.type=ClusterIP":                              "must be LoadBalancer or NodePort",
 	} {
 		out, err := exec.Command(program.Path(t, "helm"), "template", chart, "--set", "external.enabled=true,"+values).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {

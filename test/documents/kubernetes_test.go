@@ -55,8 +55,8 @@ func TestTheChartOnKubernetes(t *testing.T) {
 	t.Run("other values", func(t *testing.T) {
 		r := k.newRelease(t)
 		out := r.helm("install", chart, "--values", tempFile(t, "image: {tag: 20260131}"), "--set",
-			"replicas=5,peers.members=5,peers.antiAffinity=preferred,peers.existingSecret=mine,peers.volume.storageClass=fast,"+
-				"peers.volume.group=null,external.enabled=true,external.type=NodePort,external.allowAnonymous=true")
+			"security.adminSecret=a,security.tlsSecret=b,replicas=5,peers.members=5,peers.antiAffinity=preferred,peers.existingSecret=mine,peers.volume.storageClass=fast,"+
+				"peers.volume.group=null,external.enabled=true,external.type=NodePort")
 		if !strings.Contains(out, "image.tag was read as the number 20260131") {
 			t.Errorf("no warning in %s", out)
 		}
@@ -82,11 +82,12 @@ func TestTheChartOnKubernetes(t *testing.T) {
 		t.Run("from 0.3.0 with "+name, func(t *testing.T) {
 			r := k.newRelease(t)
 			r.helm("install", slices.Concat([]string{released}, c.install)...)
+			r.refusesUpgrade("image.tag=next", "set korvet.allow-anonymous=true to keep that")
 			for range 2 {
-				r.helm("upgrade", slices.Concat([]string{chart}, c.upgrade)...)
+				r.helm("upgrade", slices.Concat([]string{chart, "--set", "korvet.allow-anonymous=true"}, c.upgrade)...)
 				checkUsesRedis(t, r, c.uri)
 			}
-			r.refusesUpgrade("peers.enabled=true", "cannot become a replicated cluster")
+			r.refusesUpgrade("peers.enabled=true,korvet.allow-anonymous=true", "cannot become a replicated cluster")
 			r.helm("rollback", "1")
 		})
 	}
@@ -146,13 +147,25 @@ func checkReplicatedRelease(t *testing.T, r release) {
 	generated := r.data("secrets/k-peers", "secret")
 	settings := r.data("configmaps/k", "korvet.yml")
 
+	logins := func() string {
+		return r.data("secrets/k-admin", "password") + " " + r.data("configmaps/k-ca", "ca.crt")
+	}
+	firstLogins := logins()
+	certificate := r.data("secrets/k-tls", "tls.crt")
+
 	r.helm("upgrade", chart)
+	if logins() != firstLogins || r.data("secrets/k-tls", "tls.crt") != certificate {
+		t.Error("an upgrade has replaced the password, the authority or the certificate")
+	}
 	if got := r.data("secrets/k-peers", "secret"); got != generated || got == "" || r.generation() != 1 {
 		t.Errorf("an upgrade has turned the secret %q into %q, in generation %d", generated, got, r.generation())
 	}
 	edited := base64.StdEncoding.EncodeToString([]byte("the-first-of-two-secrets\nthe-second-of-two-secrets\n"))
 	r.plane.Call(t, http.MethodPatch, r.path("secrets/k-peers"), `{"data": {"secret": "`+edited+`"}}`, nil)
-	r.helm("upgrade", chart, "--set", "replicas=4,image.tag=next")
+	r.helm("upgrade", chart, "--set", "replicas=4,image.tag=next,security.hosts={kafka.example}")
+	if logins() != firstLogins || r.data("secrets/k-tls", "tls.crt") == certificate {
+		t.Error("a new name must get a new certificate from the same authority")
+	}
 	if got := r.data("secrets/k-peers", "secret"); got != edited {
 		t.Errorf("an upgrade has replaced the edited secret with %q", got)
 	}
@@ -166,4 +179,9 @@ func checkReplicatedRelease(t *testing.T, r release) {
 	}
 	r.helm("uninstall")
 	r.awaitCount("persistentvolumeclaims", 4)
+
+	r.helm("install", chart)
+	if logins() != firstLogins {
+		t.Error("a release that continues with the volumes has another password or authority")
+	}
 }

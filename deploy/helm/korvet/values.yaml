@@ -16,12 +16,19 @@ korvet:
     port: 9092
   http:
     port: 8080
-    tls: false
-  # To serve PostgreSQL's clients, add the lines below. Without logins, they also need console.allow-remote: true.
+  # To serve PostgreSQL's clients, add the lines below.
   # postgres:
   #   port: 5433
   log:
     format: json
+
+# TLS on all ports, logins and ACLs, with the super user "admin".
+security:
+  generate: auto # true, unless the settings have logins of their own or allow-anonymous: true
+  # Secrets of yours. Tools that run `helm template` need both, or each run generates new ones.
+  adminSecret: "" # with the key "password"
+  tlsSecret: "" # with the keys tls.crt and tls.key, as cert-manager writes them
+  hosts: [] # further names and addresses for the generated certificate
 
 # A replicated cluster, whose members each run a Redis. members, port and volume are fixed at installation.
 peers:
@@ -51,7 +58,7 @@ external:
   sourceRanges: [] # the networks that a load balancer admits
   # The listener has the TLS and SASL settings of korvet.broker, unless you override them here.
   listener: {}
-  allowAnonymous: false # the chart otherwise refuses a listener without SASL or client certificates
+  allowAnonymous: false # the chart otherwise refuses a listener without logins, even with korvet.allow-anonymous
 
 # A Secret whose keys become environment variables, such as KORVET_REDIS_PASSWORD.
 environmentSecret: ""

@@ -18,6 +18,10 @@ volumeMounts:
   - {name: data, mountPath: /var/lib/korvet}
   - {name: peers, mountPath: /etc/korvet-peers} # the whole directory, since a subPath would never be updated
   {{- end }}
+  {{- if include "korvet.secured" . }}
+  - {name: admin, mountPath: /etc/korvet-admin}
+  - {name: tls, mountPath: /etc/korvet-tls}
+  {{- end }}
   {{- range $i, $name := .Values.mountedSecrets }}
   - {name: secret-{{ $i }}, mountPath: /etc/korvet-secrets/{{ $name }}}
   {{- end }}

@@ -22,7 +22,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
 {{- define "korvet.scheme" -}}
-{{ if .Values.korvet.http.tls }}HTTPS{{ else }}HTTP{{ end }}
+{{ if (include "korvet.settings" . | fromYaml).http.tls }}HTTPS{{ else }}HTTP{{ end }}
 {{- end }}
 
 {{/* The port at which outside clients reach a broker. The argument is a list of the root and the broker's id. */}}
@@ -39,11 +39,17 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- if and (eq $external.type "LoadBalancer") (or (not $external.host) (and (gt (int .Values.replicas) 1) (not (contains "{id}" $external.host)))) }}
 {{- fail "external.host must name each broker's load balancer, as in kafka-{id}.example.com" }}
 {{- end }}
-{{- $sasl := dig "sasl" "enabled" (dig "sasl" "enabled" false .Values.korvet.broker) $external.listener }}
-{{- $tls := dig "tls" (dig "tls" false .Values.korvet.broker) $external.listener }}
-{{- $certificates := dig "client-auth-required" (dig "client-auth-required" false .Values.korvet.broker) $external.listener }}
+{{- $broker := (include "korvet.settings" . | fromYaml).broker }}
+{{- $sasl := dig "sasl" "enabled" (dig "sasl" "enabled" false $broker) $external.listener }}
+{{- $tls := dig "tls" (dig "tls" false $broker) $external.listener }}
+{{- $certificates := dig "client-auth-required" (dig "client-auth-required" false $broker) $external.listener }}
 {{- if not (or $sasl (and $tls $certificates) $external.allowAnonymous) }}
 {{- fail "the external listener would need no login: set external.listener.sasl.enabled or external.allowAnonymous" }}
+{{- end }}
+{{- $certificate := dig "cert-file" (get $broker "cert-file") $external.listener }}
+{{- $isGenerated := and (eq $certificate "/etc/korvet-tls/tls.crt") (not (.Values.security).tlsSecret) }}
+{{- if and $tls $isGenerated (not $external.host) (not (.Values.security).hosts) }}
+{{- fail "the generated certificate cannot know the nodes' addresses: set external.host, or list them in security.hosts" }}
 {{- end }}
 {{- end }}
 

@@ -11,7 +11,17 @@
 {{- else }}
 {{- with include "korvet.impliedRedis" . }}{{ $added = dict "redis" (dict "uri" .) }}{{ end }}
 {{- end }}
-{{- toYaml (merge (deepCopy .Values.korvet) $added) }}
+{{- if include "korvet.secured" . }}
+{{- $added = merge $added (include "korvet.securitySettings" . | fromYaml) }}
+{{- end }}
+{{- $settings := merge (deepCopy .Values.korvet) $added }}
+{{- /* korvet accepts the Services' other names by itself. */}}
+{{- $service := printf "%s.%s" .Release.Name .Release.Namespace }}
+{{- $hosts := list $service (printf "%s.svc.%s" $service .Values.clusterDomain) }}
+{{- $own := list (get $settings.http "allowed-hosts") (dig "console" "allowed-hosts" "" $settings) }}
+{{- $_ := set $settings.http "allowed-hosts" (concat $hosts $own | compact | join ",") }}
+{{- with $settings.console }}{{ $_ = unset . "allowed-hosts" }}{{ if not . }}{{ $_ = unset $settings "console" }}{{ end }}{{ end }}
+{{- toYaml $settings }}
 {{- end }}
 
 {{/* A value, or nothing if it is unset or false. The argument is a list of the root and the value's dotted name. */}}

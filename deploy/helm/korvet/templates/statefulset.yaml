@@ -1,4 +1,5 @@
 {{- $replicated := include "korvet.replicated" . }}
+{{- $secured := include "korvet.secured" . }}
 {{- if $replicated }}{{ include "korvet.checkPeers" . }}{{ end }}
 # The StatefulSet gives the brokers stable ids and host names, and the members of a replicated cluster their volumes.
 apiVersion: apps/v1
@@ -6,10 +7,11 @@ kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "korvet.labels" . | nindent 4 }}
-  {{- if $replicated }}
   annotations:
+    korvet/secured: {{ quote $secured }} # so that an upgrade neither opens the release nor locks its clients out
+    {{- if $replicated }}
     korvet/peers: {{ include "korvet.peers" . | quote }} # so that an upgrade can refuse to change them
-  {{- end }}
+    {{- end }}
 spec:
   serviceName: {{ .Release.Name }}-brokers
   replicas: {{ .Values.replicas }}
@@ -84,6 +86,8 @@ spec:
           env:
             - name: XDG_CACHE_HOME # for the lock file with which a restarted container takes its partitions back at once
               value: /tmp/cache
+            - name: XDG_CONFIG_HOME # for the profiles of commands in the pod
+              value: /tmp/config
             - name: KORVET_BROKER_ID
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
@@ -126,6 +130,16 @@ spec:
           secret:
             secretName: {{ include "korvet.peerSecret" . }}
             items: [{key: secret, path: secret}]
+        {{- end }}
+        {{- if $secured }}
+        - name: admin
+          secret: {secretName: {{ include "korvet.adminSecret" . }}}
+        - name: tls
+          secret:
+            secretName: {{ include "korvet.tlsSecret" . }}
+            {{- if not (.Values.security).tlsSecret }}
+            items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}, {key: ca.crt, path: ca.crt}] # not the authority's key
+            {{- end }}
         {{- end }}
         {{- range $i, $name := .Values.mountedSecrets }}
         - name: secret-{{ $i }}

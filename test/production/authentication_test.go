@@ -208,3 +208,16 @@ func TestMutualTLSAndCertificateReload(t *testing.T) {
 	}
 	useOpen()
 }
+
+func TestACommandWithoutSettingsKeepsTheLastSuperUser(t *testing.T) {
+	parallelUnlessShort(t)
+	redis := redistest.Start(t, "--appendonly", "yes")
+	harness.CreateUser(t, redis, "ann", "secret")
+	harness.CreateUser(t, redis, "bob", "secret")
+	harness.Start(t, harness.Options{Own: true, Redis: redis, Args: []string{
+		"--korvet.broker.sasl.enabled", "--korvet.broker.acl.enabled", "--korvet.broker.super-users=User:ann;User:bob",
+	}})
+
+	expectCommand(t, "", "users delete ann --redis-uri "+redis.URI(), 0, "Deleted")
+	expectCommand(t, "", "users delete bob --redis-uri "+redis.URI(), 1, "the last super user")
+}

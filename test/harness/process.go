@@ -16,6 +16,9 @@ import (
 // pollInterval is the pause between two checks of a condition.
 const pollInterval = 10 * time.Millisecond
 
+// AllowVolatile is the variable with which a broker accepts a test's Redis that has no persistence.
+const AllowVolatile = "KORVET_REDIS_ALLOW_VOLATILE=true"
+
 // process is a child that can be started several times with the same arguments. Its output goes to one file.
 type process struct {
 	name    string
@@ -79,7 +82,7 @@ func (p *process) spawn() error {
 	cmd := exec.Command(p.binary, p.args...)
 	cmd.Env = append(cmd.Environ(), p.env...)
 	if p.mayUseVolatileRedis() {
-		cmd.Env = append(cmd.Env, "KORVET_REDIS_ALLOW_VOLATILE=true")
+		cmd.Env = append(cmd.Env, AllowVolatile)
 	}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = EndWithParent()

@@ -44,6 +44,7 @@ func runCommand(t *testing.T, settings []string, args ...string) (string, int) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, harness.Binary(t), append(args, settings...)...)
+	cmd.Env = append(cmd.Environ(), harness.AllowVolatile)
 	out, _ := cmd.CombinedOutput()
 	return string(out), cmd.ProcessState.ExitCode()
 }

@@ -2,7 +2,6 @@ package production
 
 import (
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -34,11 +33,6 @@ func (r *rewindRig) awaitProof() {
 	redistest.Eventually(r.T, "the proof", func() bool { return r.Redis.Text("GET", proofKey) == r.timeline() })
 }
 
-func (r *rewindRig) stopStore() (start func()) {
-	r.must(os.Rename(r.tier, r.tier+".away"))
-	return func() { r.must(os.Rename(r.tier+".away", r.tier)) }
-}
-
 func (r *rewindRig) expectWaitForStore(b *harness.Broker) {
 	r.Helper()
 	b.Launch()
@@ -57,18 +51,18 @@ func TestABrokerWaitsForTheStoreOnlyIfRedisMayHaveGoneBack(t *testing.T) {
 
 	t.Log("only the broker restarts")
 	b.Kill9()
-	startStore := r.stopStore()
+	mount := r.unmount()
 	b.Restart()
 	r.continues(job)
-	startStore()
+	mount()
 	awaitTiered(t, r.Redis, job)
 
 	t.Log("Redis loses records that the table has")
 	b.Kill9()
-	startStore = r.stopStore()
+	mount = r.unmount()
 	r.Redis.Restart()
 	r.expectWaitForStore(b)
-	startStore()
+	mount()
 	b.AwaitReady()
 	r.continues(job)
 	r.awaitProof()
@@ -85,14 +79,14 @@ func TestAPartitionThatMovesAfterARewindWaitsForTheStore(t *testing.T) {
 	// The second broker has not led the partition if that stays with the first. Otherwise no request has made it lead.
 	second := r.AddBroker()
 	first.Kill9()
-	startStore := r.stopStore()
+	mount := r.unmount()
 	r.Redis.Restart()
 	redistest.Eventually(t, "the partition to wait", func() bool {
 		expectRetriableError(t, second, "tiered")
 		return t.Failed() || strings.Contains(second.Logs(), "the partition is unavailable until it does")
 	})
 
-	startStore()
+	mount()
 	job.Seeds = []string{second.Addr}
 	r.continues(job)
 }

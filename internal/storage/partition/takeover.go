@@ -91,7 +91,7 @@ func (t *takeover) askRemoteAndFence() {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	held, err := t.env.remote.Describe(ctx, t.ref)
 	cancel()
-	if err != nil && t.request.Tiered && !t.mayTrustRedis() {
+	if err != nil && !t.mayTrustRedis() {
 		t.partition.onFenceFailed(fmt.Errorf("%w: %w: %w", ErrRemoteUnavailable, errTableUnchecked, err))
 		return
 	}
@@ -107,14 +107,15 @@ func (t *takeover) askRemoteAndFence() {
 	t.fence()
 }
 
-// mayTrustRedis reports whether a loss can be ruled out without the remote tier. A process that has led the partition
-// knows where its log ended, and the fence compares that. A compacted table always waits: the rows that lost records
-// have superseded are gone, so it could not be cut back.
+// mayTrustRedis reports whether a loss can be ruled out without the remote tier. It does not rely on Redis's word that
+// nothing was copied yet, because Redis may have forgotten the first copy too.
 func (t *takeover) mayTrustRedis() bool {
-	if t.env.topics.Compacted(t.ref) {
+	// The rows that lost records have superseded are gone, so a compacted table could not be cut back.
+	if t.request.Tiered && t.env.topics.Compacted(t.ref) {
 		return false
 	}
-	knowsEnd := t.partition.status().server != redisio.Identity{}
+
+	knowsEnd := t.partition.status().server != redisio.Identity{} // The fence compares that end with Redis's.
 	return knowsEnd || t.env.notRewound(t.keys.Stream)
 }
 

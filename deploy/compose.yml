@@ -56,7 +56,7 @@ services:
         fi
         exec docker-entrypoint.sh "$$@"
       - sh
-    command: redis-server --appendonly yes --aof-load-truncated no --maxmemory 512mb --maxmemory-policy noeviction
+    command: redis-server --appendonly yes --appendfsync always --aof-load-truncated no --maxmemory 512mb --maxmemory-policy noeviction
     volumes: ["redis:/data"]
   s3:
     image: versity/versitygw:v1.8.0

@@ -70,7 +70,7 @@ func checkCompose(t *testing.T, g *guest) {
 	bulk.Create(t)
 	bulk.Produce(t, 24<<20)
 
-	cutPowerUnderTraffic(g, job)
+	cutPowerAfterTraffic(g, job)
 	bulk.Verify(t)
 	continueJob(t, job, "AWS_ACCESS_KEY_ID=korvet", "AWS_SECRET_ACCESS_KEY=for-local-use-only")
 	g.expect("docker run --rm --network korvet_default korvet consume trips -b korvet:19092 --offset 7:8 2>/dev/null", `{"n":7}`)

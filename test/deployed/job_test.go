@@ -9,9 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/korvet-io/korvet/test/harness"
 	"github.com/korvet-io/korvet/test/harness/program"
 )
@@ -66,22 +63,4 @@ func countOnBroker(t *testing.T, job *harness.Job) {
 	if err != nil || strings.Join(strings.Fields(string(body)), " ") != fmt.Sprint("n ", job.Records) {
 		t.Errorf("the table %s: got %s (%v), want %d rows", job.Topic, body, err, job.Records)
 	}
-}
-
-// resumeJob lets a job continue at the end of its log after a power failure. The first `safe` records must have survived.
-func resumeJob(t *testing.T, job *harness.Job, safe int) {
-	t.Helper()
-	admin, err := kadm.NewOptClient(kgo.SeedBrokers(job.Seeds...))
-	must(t, err)
-	defer admin.Close()
-	ends, err := admin.ListEndOffsets(t.Context(), job.Topic)
-	must(t, err)
-	must(t, ends.Error())
-
-	kept := int(ends[job.Topic][0].Offset)
-	t.Logf("%s has kept %d of %d records", job.Topic, kept, job.Records)
-	if kept < safe || kept > job.Records {
-		t.Errorf("%s has %d records, want %d to %d", job.Topic, kept, safe, job.Records)
-	}
-	job.Records = kept
 }

@@ -2,17 +2,15 @@ package deployed
 
 import (
 	"testing"
-	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/korvet-io/korvet/internal/util/shellword"
 	"github.com/korvet-io/korvet/test/faults/interrupted"
 	"github.com/korvet-io/korvet/test/harness"
 )
-
-// mayBeLost is the time before a power failure whose writes the manual does not promise to keep.
-const mayBeLost = 2 * time.Second
 
 func (g *guest) install(file string) {
 	g.run("DEBIAN_FRONTEND=noninteractive apt-get install -y /payload/" + file)
@@ -61,7 +59,7 @@ func TestANewInstallationSurvivesPowerFailures(t *testing.T) {
 	g.run("umask 077; korvet duckdb install --from /payload/wheels")
 	countOnBroker(t, jobs[0])
 
-	cutPowerUnderTraffic(g, jobs...)
+	cutPowerAfterTraffic(g, jobs...)
 	cutPowerInTransaction(g)
 	restoreFromBackup(g)
 	for _, job := range jobs {
@@ -103,28 +101,43 @@ func restoreFromBackup(g *guest) {
 	awaitReady(g.t)
 }
 
-// cutPowerUnderTraffic requires that the broker returns unaided, with all but the last records.
-func cutPowerUnderTraffic(g *guest, jobs ...*harness.Job) {
-	safe := map[*harness.Job]int{}
+// cutPowerAfterTraffic cuts the power straight after an acknowledgement and a commit. It requires that the broker returns
+// unaided, with every record and the commit.
+func cutPowerAfterTraffic(g *guest, jobs ...*harness.Job) {
+	t := g.t
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(kafkaAddr))
+	must(t, err)
+	defer admin.Close()
+
+	committed := kadm.Offsets{}
 	for _, job := range jobs {
-		job.Produce(g.t, 9000)
-		safe[job] = job.Records
+		job.Produce(t, 9000)
+		committed.AddOffset(job.Topic, 0, int64(job.Records), -1)
 	}
-	for began := time.Now(); time.Since(began) < mayBeLost; {
-		for _, job := range jobs {
-			job.Produce(g.t, 100)
-		}
+	must(t, admin.CommitAllOffsets(t.Context(), "billing", committed))
+	for _, job := range jobs {
+		job.Produce(t, 100)
 	}
 
 	g.cutPower()
 	g.boot()
-	awaitReady(g.t)
+	awaitReady(t)
+
+	ends, err := admin.ListEndOffsets(t.Context())
+	must(t, err)
+	commits, err := admin.FetchOffsets(t.Context(), "billing")
+	must(t, err)
 	for _, job := range jobs {
-		resumeJob(g.t, job, safe[job])
+		end, commit := ends[job.Topic][0].Offset, commits[job.Topic][0].At
+		t.Logf("%s has kept %d of %d records", job.Topic, end, job.Records)
+		if end != int64(job.Records) || commit != committed[job.Topic][0].At {
+			t.Errorf("%s ends at %d with the commit %d, want %d and %d", job.Topic, end, commit, job.Records, committed[job.Topic][0].At)
+		}
 	}
 }
 
-// cutPowerInTransaction cuts the power straight after a registration of a schema and the first record of a transaction.
+// cutPowerInTransaction cuts the power straight after a registration of a schema and the first record of a transaction,
+// which must then commit whole.
 func cutPowerInTransaction(g *guest) {
 	t := g.t
 	harness.Command(t, "topics", "create", "transfers", "-b", kafkaAddr)
@@ -144,9 +157,6 @@ func cutPowerInTransaction(g *guest) {
 	if err != nil || schema.Schema != `"long"` {
 		t.Errorf("schema %d is %q (%v)", registered.ID, schema.Schema, err)
 	}
-	if producer.Play("transfers", "send 0 credit,commit") == nil {
-		t.Error("the interrupted transaction was committed")
-	}
-	must(t, producer.Play("transfers", "abort,begin,send 0 debit,send 0 credit,commit"))
+	must(t, producer.Play("transfers", "send 0 credit,commit"))
 	g.expect("korvet consume transfers --from-beginning --exit-at-end 2>/dev/null", "opening\ndebit\ncredit")
 }

@@ -93,7 +93,7 @@ func TestDeclaredTopicsDoNotReplaceForgottenOnes(t *testing.T) {
 
 	b := r.replaceBroker(declare + "=orders:1:raw,new:2")
 	job.Seeds = r.Seeds()
-	r.Redis.Restart()
+	r.restartRedisUnnoticed()
 	mount := r.unmount()
 	b.Restart()
 	awaitPage(t, b, "/readyz", stillPending, true)

@@ -116,7 +116,8 @@ func (t *takeover) mayTrustRedis() bool {
 	}
 
 	knowsEnd := t.partition.status().server != redisio.Identity{} // The fence compares that end with Redis's.
-	return knowsEnd || t.env.notRewound(t.keys.Stream)
+	createdOnThisRedis := !t.request.MayBeForgotten
+	return knowsEnd || createdOnThisRedis || t.env.notRewound(t.keys.Stream)
 }
 
 // checkFilesAndFence fences a log that is shorter than its table, which makes Redis drop its records. If a file copy has

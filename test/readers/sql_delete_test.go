@@ -114,3 +114,9 @@ func TestSQLRefusesTimeTravelThatADeleteWouldGetWrong(t *testing.T) {
 	const travel = "SELECT count(*) FROM korvet.people AT (TIMESTAMP => getvariable('two'));"
 	s.expectFailure(1, "a command of its own", "sql", script+"BEGIN; FROM korvet.people; "+travel+" COMMIT;")
 }
+
+func TestSQLDeletesNothingFromAProtectedTopic(t *testing.T) {
+	s := startWithFreshRecords(t)
+	s.run("", "topics", "alter", "people", "--config", "deletion.protection.enable=true")
+	s.expectFailure(1, "deletion.protection.enable=false", "sql", "DELETE FROM korvet.people WHERE id = 1")
+}

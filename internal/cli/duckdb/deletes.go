@@ -57,7 +57,7 @@ func (d *deletes) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if blocksTravel && d.sent.matches(travelClause) {
+	if blocksTravel && d.mayTravel() {
 		d.warn(noTravel)
 	}
 
@@ -69,6 +69,14 @@ func (d *deletes) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	setBody(response, body)
 	return response, nil
+}
+
+// mayTravel reports whether a table that DuckDB is loading now is likely to be read with an AT clause.
+func (d *deletes) mayTravel() bool {
+	if statements := d.sent.running(); len(statements) > 0 {
+		return travelClause.MatchString(statements[len(statements)-1])
+	}
+	return d.sent.matches(travelClause)
 }
 
 // refuseDeletes returns the catalog's response such that DuckDB can read the table, but not delete from it. DuckDB stops

@@ -1,6 +1,7 @@
 package restcatalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -32,9 +33,6 @@ func (c *Catalog) prepareDelete(q *call) error {
 
 	// Those who cannot commit must not force copies, which leave small files.
 	refusal := c.refuseCommits(entry)
-	if refusal == nil {
-		refusal = c.refuseDeletes(ctx, entry)
-	}
 	switch {
 	case !access.Allows(acl.Delete, acl.Topic, entry.Topic):
 		refusal = errors.New("deleting rows needs the right DELETE on the topic " + entry.Topic)
@@ -42,7 +40,9 @@ func (c *Catalog) prepareDelete(q *call) error {
 	case synced != nil:
 		refusal = synced
 	default:
+		// Without the copy, the statement might fail for a missing column before it learns of a protection.
 		refusal = c.settings.Live().AwaitCopy(ctx, entry)
+		refusal = cmp.Or(c.refuseDeletes(ctx, entry), refusal)
 	}
 
 	answer := endpoint.CopyComplete

@@ -61,7 +61,7 @@ func (e *engine) CommitTable(
 			return nil, "", err
 		}
 	}
-	s, err := enginecommit.Apply(ctx, e.ours, validate.NewTurns(64<<20), r, u)
+	s, err := enginecommit.Apply(ctx, e.ours, validate.NewTurns(64<<20), enginecommit.Request{Requirements: r, Updates: u})
 	if err != nil {
 		return nil, "", err
 	}
@@ -142,6 +142,10 @@ func (w *world) engineCommits() (Allowed, error) {
 	tx := e.table.NewTransaction()
 	if err = commit(tx); err == nil {
 		_, err = tx.Commit(w.ctx)
+	}
+	if len(gone) > 0 && (errors.Is(err, validate.ErrUnseenRows) || errors.Is(err, validate.ErrOldRowReturns)) {
+		w.trace("the catalog refuses: %v", err)
+		return Allowed{}, w.checkTable()
 	}
 	if err != nil {
 		return Allowed{}, fmt.Errorf("an engine %s: %w", what, err)

@@ -83,3 +83,12 @@ func TestAProtectedTableCanBeRewrittenButLosesNoRow(t *testing.T) {
 	tabletest.RequireOK(t, apply(tabletest.Overwrite(tb, t, data[:2], tabletest.Put(t, tb, 0, 0, 200))))
 	tabletest.RequireOffsets(t, tb, tabletest.Sequence(0, 300))
 }
+
+func TestARewriteWithoutRowsThatWereDeletedBeforeIsAccepted(t *testing.T) {
+	t.Parallel()
+	tb, _ := tabletest.Appended(t)
+	tabletest.CopyMore(t, tb)
+	last := tabletest.CurrentFiles(t, tb).Data[0][3]
+	tabletest.RequireOK(t, tabletest.Stage(t, tb, tabletest.PositionDeletes(t, tb, last, tabletest.Sequence(0, 10)...)).Send())
+	tabletest.RequireOK(t, overwriteAll(t, tb, validate.NewTurns(64<<20), tabletest.Put(t, tb, 0, 0, 300)))
+}

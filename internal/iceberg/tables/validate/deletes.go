@@ -11,6 +11,10 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/splitkeys"
 )
 
+// ErrOldRowReturns refuses a commit that deletes only the latest row of a key that is in several partitions.
+var ErrOldRowReturns = Refused("an older row of a deleted key would return from another partition: delete by key, as in " +
+	"WHERE key IN (SELECT key FROM ...)")
+
 // checkDeletes checks the rows that a commit deletes by leading from one set of files to another.
 func (v *Validator) checkDeletes(ctx context.Context, s *tables.State, before, after *FileSet) error {
 	maySplitKeys := s.Compacted() && len(s.Ends) > 1
@@ -48,8 +52,7 @@ func (v *Validator) checkNoRowReturns(ctx context.Context, s *tables.State, befo
 
 	rows, err := splitkeys.CountReturning(ctx, was, is)
 	if err == nil && rows > 0 {
-		return Refused("for %d of the deleted keys, an older row in another partition would return: delete by key, as in "+
-			"WHERE key IN (SELECT key FROM ...)", rows)
+		return ErrOldRowReturns
 	}
 	return ClassifyReadError(err)
 }

@@ -23,6 +23,10 @@ import (
 //   - It keeps rows of a file that was copied at the same time or later.
 //   - It has repeated the statement after a conflict, at which the table had those rows already.
 
+// ErrUnseenRows is the conflict of a commit that may drop rows which its engine has not read.
+var ErrUnseenRows = fmt.Errorf("%w: the commit drops the table's newest rows, which may have been copied while the "+
+	"statement ran: repeat the statement, or use DELETE", chain.ErrConflict)
+
 // rememberedConflicts bounds the commits and the tables that conflicts remembers.
 const rememberedConflicts = 1024
 
@@ -58,7 +62,7 @@ func (c *conflicts) admit(m table.Metadata, file string, sequence int64) bool {
 
 // checkSeen returns a conflict if the commit writes whole partitions again without their last rows, and may not have
 // read those.
-func (c *comparison) checkSeen(ctx context.Context, before table.Metadata, was *FileSet) error {
+func (c *comparison) checkSeen(ctx context.Context, before table.Metadata, was, is *FileSet) error {
 	if len(c.added) == 0 { // A statement that writes no rows deletes by a condition.
 		return nil
 	}
@@ -87,13 +91,17 @@ func (c *comparison) checkSeen(ctx context.Context, before table.Metadata, was *
 		return nil
 	}
 
+	// A rewrite also leaves out the last rows if those were deleted before.
+	if removed, err := c.validator.countRemovedRows(ctx, was, is); err != nil || removed <= 0 {
+		return err
+	}
+
 	first := c.added[slices.Min(slices.Collect(maps.Keys(c.added)))]
 	file := slices.MinFunc(first, func(a, b manifest.File) int { return strings.Compare(a.Location, b.Location) })
 	if c.validator.turns.conflicts.admit(before, file.Location, unseen) {
 		return nil
 	}
-	return fmt.Errorf("%w: the commit drops the table's newest rows, which may have been copied while the statement "+
-		"ran: repeat the statement, or use DELETE", chain.ErrConflict)
+	return ErrUnseenRows
 }
 
 // lastOffset returns the highest offset in some files, or -1.

@@ -117,7 +117,7 @@ func (v *Validator) CheckFiles(
 	if err := v.checkDeletes(ctx, base, original, parent); err != nil {
 		return err
 	}
-	return compared.checkSeen(ctx, before, original)
+	return compared.checkSeen(ctx, before, original, parent)
 }
 
 // validateOperation checks that only a delete or an overwrite removes rows. Incremental readers rely on the operation.

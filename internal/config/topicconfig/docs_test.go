@@ -52,7 +52,11 @@ func TestTheGuideKeepsKorvetsSettingsFromMirrorMaker(t *testing.T) {
 	}
 }
 
-const pinnedSection = "## Pinned settings\n\n" +
+const pinnedSection = "## Settings without effect\n\n" +
+	"A new value of one of korvet's own settings is refused if it cannot take effect, such as a dictionary in the batch " +
+	"layout, or a table's setting on a topic without a table. A topic that has such a value already can keep it. " +
+	"Kafka's settings are accepted as in Kafka.\n\n" +
+	"## Pinned settings\n\n" +
 	"korvet pins six defaults on a topic, so that a later change of the server's settings does not affect it: " +
 	"`storage.compression.type`, `storage.compression.dictionary.enabled`, a `remote.storage.enable` that comes from " +
 	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms`, " +

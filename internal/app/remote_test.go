@@ -105,10 +105,17 @@ func TestBrokerThatWaitsForTheStoreIsGivenNoPartitions(t *testing.T) {
 	}
 }
 
-// An unavailable store does not prevent startup, but it is reported immediately.
+// An unavailable store does not prevent startup on a Redis that was compared with it, but it is reported immediately.
 func TestUnavailableStoreDoesNotPreventStartup(t *testing.T) {
 	redis, log := redistest.Start(t), &logText{}
-	start(t, load(t, "--korvet.redis.uri="+redis.URI())).Stop() // so that Redis is not empty
+	earlier := start(t, load(t, "--korvet.redis.uri="+redis.URI()))
+	timeline, err := earlier.current().proof().Timeline(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	earlier.Stop()
+	redis.Do("SET", "korvet:storage:compared", timeline)
+
 	c := load(t, "--korvet.redis.uri="+redis.URI(), "--korvet.storage.remote.path=s3://bucket/prefix",
 		"--korvet.storage.remote.s3.endpoint=http://127.0.0.1:1",
 		"--korvet.storage.remote.s3.path-style-access=true", "--korvet.storage.remote.s3.access-key-id=a",

@@ -59,7 +59,7 @@ func spawn(ctx context.Context, binary, dir string, port int, resuming bool, mor
 	}
 
 	// The server reads its password from its input, because every account can see its arguments.
-	cmd := exec.Command("/bin/sh", slices.Concat([]string{"-c", privately, binary}, arguments(dir, port), more, []string{"-"})...)
+	cmd := exec.Command("/bin/sh", slices.Concat([]string{"-c", privately, binary}, arguments(dir, port), more)...)
 	cmd.Stdin = strings.NewReader("requirepass " + strconv.Quote(password) + "\n")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "LC_ALL=C") // From 7.2 on, Redis exits if the locale is not installed.
@@ -107,7 +107,7 @@ func arguments(dir string, port int) []string {
 	return []string{
 		"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--protected-mode", "yes", "--daemonize", "no",
 		"--dir", dir, "--appendonly", "yes", "--appendfsync", "everysec", "--save", "",
-		"--maxmemory-policy", "noeviction", "--auto-aof-rewrite-percentage", "0",
+		"--maxmemory-policy", "noeviction", "--auto-aof-rewrite-percentage", "0", "--include", "/dev/stdin",
 	}
 }
 

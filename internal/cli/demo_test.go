@@ -124,11 +124,9 @@ func TestDemoMovesSegmentsToItsTable(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("exit %d, said %s%s", code, out, stderr)
 	}
-	redis := regexp.MustCompile(`redis (\S+),`).FindStringSubmatch(r.out.String())[1]
 	// Until then the tier cannot be turned on again.
 	eventually(t, "the old table to be dropped:\n", r.out, func() bool {
-		code, out, _ := h.run("tables", "list", "--json", "--redis-uri=redis://"+redis,
-			"--korvet.storage.remote.path=file://"+filepath.Join(h.dir, "demo", "tier"))
+		code, out, _ := h.run("tables", "list", "--json", "--korvet.redis.data-dir="+filepath.Join(h.dir, "demo"))
 		return code == exitOK && !strings.Contains(out, `"events"`)
 	})
 	r.interrupt(syscall.SIGINT)

@@ -42,7 +42,8 @@ func (h home) startEphemeral(variables []string, flags ...string) ephemeral {
 }
 
 func (e ephemeral) redisResponds() bool {
-	c, err := net.Dial("tcp", strings.TrimPrefix(e.Redis, "redis://"))
+	_, address, _ := strings.Cut(e.Redis, "@")
+	c, err := net.Dial("tcp", address)
 	if err != nil {
 		return false
 	}

@@ -199,8 +199,7 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 			field: func(c *Config) any { return &of(c).CircuitOpenDuration }, check: atLeast(10),
 			doc: "Longest pause between attempts to reconnect."},
 		{name: "data-dir", field: func(c *Config) any { return &of(c).DataDir },
-			doc: "Data directory of the child Redis, which starts if no Redis is configured and none on localhost:6379 " +
-				"[takes precedence](processes.md#without-settings). " +
+			doc: "Data directory of the child Redis, which starts if [no Redis is configured](processes.md#without-settings). " +
 				"The default is `korvet/server` in the user's data directory."},
 		{name: "child-maxmemory", def: "0",
 			field: func(c *Config) any { return &of(c).ChildMaxMemory }, check: atLeast(0),

@@ -12,7 +12,7 @@ import (
 
 // notRun matches the lines that install or start something, or that need programs which other suites test.
 var notRun = regexp.MustCompile(`(?m)^(?:\w+=\S+ )?(?:make |sudo |helm |psql |scripts/|redis-server |kafka-\S+\.sh |` +
-	`alias |korvet doctor --production|(?:bin/)?korvet (?:init|server)|export KORVET_STORAGE_REMOTE_PATH=|` +
+	`korvet doctor --production|(?:bin/)?korvet (?:init|server)|export KORVET_STORAGE_REMOTE_PATH=|` +
 	`(?:bin/)?korvet (?:sql|duckdb|tables erase) |sleep )(?:.*\\\n)*.*\n`)
 
 // followedElsewhere are the guides that start brokers of their own. This package has tests for the first two,

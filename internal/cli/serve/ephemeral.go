@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/cli/tempdir"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
 // Addresses is the line that an ephemeral server prints when it is ready.
@@ -42,11 +43,15 @@ func Ephemeral(ctx context.Context, e *process.Env, sources config.Sources) (err
 	o.LockDir = filepath.Join(dir.Path, "locks")
 
 	return runOnce(ctx, o, func(broker *app.Broker) error {
-		return json.NewEncoder(e.RawOut).Encode(addressesOf(broker, o.Config))
+		password, err := redisproc.Password(dir.Path)
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(e.RawOut).Encode(addressesOf(broker, o.Config, password))
 	})
 }
 
-func addressesOf(broker *app.Broker, c *config.Config) Addresses {
+func addressesOf(broker *app.Broker, c *config.Config, redisPassword string) Addresses {
 	_, portText, _ := net.SplitHostPort(broker.KafkaAddr()) // the listener has made it
 	port, _ := strconv.Atoi(portText)
 	port = cmp.Or(c.Broker.AdvertisedPort, port)
@@ -59,7 +64,7 @@ func addressesOf(broker *app.Broker, c *config.Config) Addresses {
 		SchemaRegistry:   http,
 		Catalog:          http + "/iceberg",
 		Console:          http,
-		Redis:            broker.Redis().URI,
+		Redis:            "redis://default:" + redisPassword + "@" + broker.RedisAddr(),
 		DataDir:          c.Redis.DataDir,
 		Postgres:         broker.PostgresURL(),
 	}

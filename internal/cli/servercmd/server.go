@@ -18,8 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/datadir"
 )
 
-const serverHelp = `Run a broker on the Redis in korvet.redis.uri. Without that setting, it uses the Redis on localhost:6379, or starts
-its own if none is running.
+const serverHelp = `Run a broker on the Redis in korvet.redis.uri. Without that setting, it starts its own Redis.
 
 It listens on loopback. Other machines can connect if it has logins, or with --korvet.allow-anonymous.
 

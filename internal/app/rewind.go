@@ -107,12 +107,17 @@ func (b *Broker) awaitComparison(ctx context.Context, p *parts) error {
 
 	usual, cancel := context.WithTimeout(ctx, max(p.cfg.Storage.Remote.EndWait, time.Second))
 	defer cancel()
-	if p.rewind.Await(usual) != nil && !p.rewind.Trusted() && ctx.Err() == nil {
+	if p.rewind.Await(usual) != nil && p.awaitsFirstComparison() && ctx.Err() == nil {
 		const reason = "waiting for the object store: Redis may have gone back in time since it was last compared with it"
 		b.log.Warn(reason + "; see 'korvet docs reference/recovery'")
 		b.state.set(reasonStarting, reason)
 	}
 	return p.rewind.Await(ctx)
+}
+
+// awaitsFirstComparison reports whether a starting process must not answer from Redis yet.
+func (p *parts) awaitsFirstComparison() bool {
+	return p.rewind != nil && !p.rewind.Trusted() && p.rewind.Holding()
 }
 
 // restoreSettings has Redis compared with every table once, even if it knows the newest backup.

@@ -27,7 +27,7 @@ func (h *httpService) schemaAPI() http.Handler {
 		ClusterID: func() string { return h.current().store.Cluster.ID() },
 		Registry: func() (*registry.Registry, error) {
 			p := h.current()
-			if p == nil {
+			if p == nil || p.awaitsFirstComparison() {
 				return nil, errors.New("the broker is starting: see /readyz")
 			}
 			if halted := p.guards.halted(); halted != nil { // Redis may have lost schemas

@@ -37,8 +37,10 @@ func (r *rewindRig) expectWaitForStore(b *harness.Broker) {
 	r.Helper()
 	b.Launch()
 	redistest.Eventually(r.T, "the wait in the log", func() bool { return strings.Contains(b.Logs(), "waiting for the object store") })
-	if status, body := b.Get("/readyz"); status != http.StatusServiceUnavailable {
-		r.Errorf("the broker is ready: %s", body)
+	for _, path := range []string{"/readyz", "/subjects"} {
+		if status, body := b.Get(path); status < http.StatusInternalServerError {
+			r.Errorf("%s responds with %d: %s", path, status, body)
+		}
 	}
 }
 

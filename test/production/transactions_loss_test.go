@@ -67,11 +67,18 @@ func TestATransactionAbortsIfOnlyItsRecordsAreLost(t *testing.T) {
 	}
 }
 
-func TestATransactionAbortsOnlyIfTheChildRedisHasCrashed(t *testing.T) {
+func TestATransactionAbortsOnlyIfTheChildRedisMayHaveLostPartOfIt(t *testing.T) {
 	t.Parallel()
+	t.Run("by default", func(t *testing.T) { interruptChildRedis(t, nil) })
+	t.Run("without the wait for the disk", func(t *testing.T) {
+		interruptChildRedis(t, kerr.TransactionAbortable, "--korvet.redis.wait-aof=false")
+	})
+}
+
+func interruptChildRedis(t *testing.T, afterCrash error, args ...string) {
 	dir := t.TempDir()
 	t.Cleanup(func() { redisproc.Kill(dir) })
-	machine := harness.Machine{Broker: harness.Start(t, harness.Options{Own: true, DataDir: dir}), DataDir: dir}
+	machine := harness.Machine{Broker: harness.Start(t, harness.Options{Own: true, DataDir: dir, Args: args}), DataDir: dir}
 	client := interrupted.Franz(t, []string{machine.Addr}, kgo.AllowAutoTopicCreation())
 
 	for _, c := range []struct {
@@ -81,7 +88,7 @@ func TestATransactionAbortsOnlyIfTheChildRedisHasCrashed(t *testing.T) {
 	}{
 		{"clean-stop", machine.Stop, nil},
 		{"killed-broker", machine.Kill9, nil},
-		{"crash", machine.Crash, kerr.TransactionAbortable},
+		{"crash", machine.Crash, afterCrash},
 	} {
 		if err := client.Play(c.name, "init,begin,send 0 debit"); err != nil {
 			t.Fatal(err)

@@ -22,7 +22,7 @@ func (w *world) send(method, path, headers string, body io.Reader) (status int, 
 	}
 	defer func() { _ = c.Close() }()
 	go func() { // the broker may respond before it has read the whole body
-		_, _ = fmt.Fprintf(c, "%s %s HTTP/1.1\r\nHost: korvet\r\nConnection: close\r\n%s\r\n", method, path, headers)
+		_, _ = fmt.Fprintf(c, "%s %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n%s\r\n", method, path, headers)
 		_, _ = io.Copy(c, body)
 	}()
 	response, err := http.ReadResponse(bufio.NewReader(c), &http.Request{Method: method})

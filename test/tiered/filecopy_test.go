@@ -237,6 +237,9 @@ func (c *fileCopy) expectWhole() {
 		c.expectRows(topic, want)
 	}
 	c.expect(true, "no table needs a repair", "tables", "repair")
+
+	// A copy of a running broker's directory counts as a crash.
+	c.expect(true, "", "cluster", "acknowledge-losses")
 	c.expect(true, "", "doctor")
 }
 

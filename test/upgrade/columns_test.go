@@ -20,7 +20,8 @@ func TestFormat2RefusesATableWithNestedPaths(t *testing.T) {
 	args := []string{"--korvet.storage.remote.path=file://" + dir, secondTicks}
 	b := harness.Start(t, harness.Options{Own: true, Args: args})
 	job := &harness.Job{Seeds: []string{b.Addr}, Topic: "users", Partitions: 1}
-	job.Create(t, strings.Fields(coldSettings+" remote.storage.iceberg.columns=user.id:long")...)
+	// Without a retention, the table would keep its rows, which needs a later format too.
+	job.Create(t, strings.Fields(coldSettings+" retention.ms=3600000 remote.storage.iceberg.columns=user.id:long")...)
 	produce := func(b *harness.Broker, id int) {
 		r := &kgo.Record{Topic: job.Topic, Value: fmt.Appendf(nil, `{"user":{"id":%d}}`, id)}
 		must(connect(t, b.Addr).ProduceSync(t.Context(), r).First())(t)

@@ -76,12 +76,15 @@ func TestEachRefusalCanBeAccepted(t *testing.T) {
 		table.Unfilled[reason] = 1
 	}
 
-	settings, _ := topicconfig.New(topicconfig.Options{})
+	settings, _ := topicconfig.New(topicconfig.Options{RemoteStorage: true})
 	for _, n := range table.Warnings() {
 		if n.Refuses == "" {
 			continue
 		}
-		own, err := settings.Create("t", map[string]string{n.Choices[0].Setting: n.Choices[0].Entry})
+		own, err := settings.Create("t", map[string]string{
+			"remote.storage.enable": "true", "remote.storage.iceberg.value.format": "auto",
+			n.Choices[0].Setting: n.Choices[0].Entry,
+		})
 		if err != nil {
 			t.Fatalf("%s: %v", n.Choices[0].Command, err)
 		}

@@ -216,7 +216,7 @@ func (w *twin) change() {
 		w.rules.DropValues = w.drops && !w.rules.DropValues
 	case 7:
 		tabletest.RequireOK(w, rewriteAsEngine(w.T, w.table, func(rows []datafile.Row) []datafile.Row {
-			return rows[:len(rows)-1]
+			return rows[1:] // Dropping the newest row would get a conflict.
 		}))
 	case 8:
 		cuts := map[int32]truncate.Cut{0: {At: s.Ends[0] - 2, End: s.Ends[0] - 2}}

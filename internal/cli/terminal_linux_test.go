@@ -62,7 +62,7 @@ func TestDemoShowsALiveViewAndRestoresTheScreen(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"\x1b[?1049h\x1b[?25l", "korvet demo", "consume events -b", "records/s", "p50",
-		"redis memory", "events-2", "XREVRANGE korvet:storage:local:events:0", "customer-", "demo-consumers  Stable",
+		"redis memory", "events-2", "redis cli XREVRANGE", "customer-", "demo-consumers  Stable",
 		"demo-consumer-2", "redis  3 open", "sql --catalog http://", "offsets   records   values   stored in redis   age"} {
 		eventually(t, want+" on the screen:\n", screen, func() bool { return strings.Contains(screen.String(), want) })
 	}

@@ -23,10 +23,6 @@ func (p *parts) openAccess() {
 	}
 	c := &p.cfg.ACL
 	if !c.Enabled {
-		if c.SuperUsers != "" {
-			log.Warn("korvet.broker.super-users has no effect without korvet.broker.acl.enabled: " +
-				"everyone may do everything")
-		}
 		return
 	}
 	opt := acl.Options{

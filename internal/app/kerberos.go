@@ -34,9 +34,6 @@ func newKerberos(p *process) (*kerberos, error) {
 		return !slices.Contains(l.SASL.Names(), security.GSSAPIMechanism)
 	})
 	if len(listeners) == 0 {
-		if c.KeytabFile != "" && p.cfg.Broker.Enabled {
-			p.log.Warn(keytabSetting + " is ignored, because no listener has sasl.enabled and GSSAPI in sasl.mechanisms")
-		}
 		return nil, nil
 	}
 

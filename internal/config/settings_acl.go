@@ -51,4 +51,6 @@ func (a *ACL) validate(add problemFunc) {
 	_, ok := parseSuperUsers(a.SuperUsers)
 	add(!ok, superUsersName, a.SuperUsers,
 		"must be principals of the form User:name, without wildcards, separated by semicolons")
+	add(a.SuperUsers != "" && !a.Enabled, superUsersName, a.SuperUsers,
+		"needs korvet.broker.acl.enabled=true, without which every user may do everything")
 }

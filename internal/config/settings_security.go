@@ -206,16 +206,20 @@ type problemFunc func(wrong bool, name string, value any, message string)
 
 func (c *Config) validateSecurity(add problemFunc) {
 	o := &c.Login.OAuth
+	keytab, offersKerberos := c.Login.Kerberos.KeytabFile, false
 	for _, l := range c.Broker.Listeners() {
 		l.TLS.validate(l.Group, add)
 		mechanisms := l.SASL.Names()
+		offersKerberos = offersKerberos || slices.Contains(mechanisms, "GSSAPI")
 		add(slices.Contains(mechanisms, "PLAIN") && !l.TLS.Enabled, l.Group+"sasl.mechanisms", l.SASL.Mechanisms,
 			"PLAIN sends the password and needs TLS: set "+l.Group+"tls")
 		add(slices.Contains(mechanisms, "OAUTHBEARER") && o.KeysURL == "", l.Group+"sasl.mechanisms", l.SASL.Mechanisms,
 			"OAUTHBEARER needs "+oauthGroup+"jwks-endpoint-url")
-		add(slices.Contains(mechanisms, "GSSAPI") && c.Login.Kerberos.KeytabFile == "", l.Group+"sasl.mechanisms",
-			l.SASL.Mechanisms, "GSSAPI needs "+kerberosGroup+"keytab-file")
+		add(slices.Contains(mechanisms, "GSSAPI") && keytab == "", l.Group+"sasl.mechanisms", l.SASL.Mechanisms,
+			"GSSAPI needs "+kerberosGroup+"keytab-file")
 	}
+	add(keytab != "" && !offersKerberos, kerberosGroup+"keytab-file", keytab,
+		"needs a listener with sasl.enabled=true and GSSAPI in sasl.mechanisms")
 	c.HTTP.TLS.validate(httpGroup, add)
 	add(c.Login.AdminPasswordFile != "" && c.Login.InitialUsersFile != "", AdminPasswordSetting, c.Login.AdminPasswordFile,
 		"contradicts "+InitialUsersSetting+": remove one of them")

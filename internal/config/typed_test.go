@@ -89,14 +89,14 @@ func TestYAMLErrorsNameTheirCause(t *testing.T) {
 
 func TestValuesThatAreProbablyMistypedAreReported(t *testing.T) {
 	for flags, want := range map[string]string{
-		"broker.super-users=User:a,b":                        "comma",
-		"broker.super-users=User: a, User:b":                 "",
-		"redis.password=Sesame\u00a0":                        "space",
-		"broker.stale-after=500":                             "500ms or 500s",
-		"broker.stale-after=30s":                             "",
-		"topics[0].name=a|topics[0].retention-time=30":       "means 30ms",
-		"topics[0].name=a|topics[0].retention-bytes=10":      "counts bytes",
-		"storage.remote.catalog.properties=a=b;token=Sesame": "commas",
+		"broker.acl.enabled|broker.super-users=User:a,b":        "comma",
+		"broker.acl.enabled|broker.super-users=User: a, User:b": "",
+		"redis.password=Sesame\u00a0":                           "space",
+		"broker.stale-after=500":                                "500ms or 500s",
+		"broker.stale-after=30s":                                "",
+		"topics[0].name=a|topics[0].retention-time=30":          "means 30ms",
+		"topics[0].name=a|topics[0].retention-bytes=10":         "counts bytes",
+		"storage.remote.catalog.properties=a=b;token=Sesame":    "commas",
 	} {
 		got := ""
 		sources := Sources{NoFile: true, Warn: func(warning string) { got += warning }}
@@ -112,6 +112,8 @@ func TestValuesThatAreProbablyMistypedAreReported(t *testing.T) {
 
 func TestValuesThatCannotTakeEffectAreRefused(t *testing.T) {
 	for flag, want := range map[string]string{
+		"broker.super-users=User:admin":        "needs korvet.broker.acl.enabled=true",
+		"broker.sasl.kerberos.keytab-file=k":   "GSSAPI in sasl.mechanisms",
 		"topics[0].name=a*,b*":                 "a pattern of its own",
 		"redis.password=${Sesame}":             "KORVET_REDIS_PASSWORD",
 		"broker.advertised-host=$(POD_NAME)":   "KORVET_BROKER_ADVERTISED_HOST",

@@ -16,6 +16,9 @@ type Record struct {
 	// Headers is the record's header section as record batch v2 encodes it (varint count, then the headers).
 	// It is nil when the record has none.
 	Headers []byte
+	// LogAppendTime is the type of Timestamp: a broker set it, not the producer. It is the append time of the record's
+	// entry, unless the record was migrated or stored again.
+	LogAppendTime bool
 }
 
 // AppendHeader appends one header in the encoding of a record's header section. A nil value is null.

@@ -19,6 +19,7 @@ type Block struct {
 	first                         int64   // position of the first row in the file
 	positions                     []int64 // of each row; nil if they are consecutive from first
 	keys, values, headers         cells
+	appendTimeRows                appendTimeRows // of the whole file
 }
 
 // cells holds the values of a binary column.
@@ -64,6 +65,7 @@ func (b *Block) Position(k int) int64 {
 // Record fills r with row k. The caller must not modify the bytes that r refers to.
 func (b *Block) Record(k int, r *record.Record) {
 	r.Offset, r.Timestamp = b.Offsets[k], b.Timestamps[k]
+	r.LogAppendTime = b.appendTimeRows.has(b.Position(k))
 	r.Key = b.keys.at(k)
 	r.Value = b.values.at(k)
 	r.Headers = b.headers.at(k)
@@ -119,6 +121,7 @@ const (
 func (r *rows) block(first int64, n int) (*Block, error) {
 	b := blockPool.Get().(*Block)
 	b.first, b.positions = first, nil
+	b.appendTimeRows = r.group.appendTimeRows
 	for i, numbers := range []*[]int64{&b.Offsets, &b.Timestamps, &b.AppendMs} {
 		if err := r.columns[offsetColumn+i].takeNumbers(numbers, n); err != nil {
 			return nil, fmt.Errorf("column %d: %w", offsetColumn+i, err)

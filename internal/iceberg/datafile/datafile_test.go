@@ -110,6 +110,7 @@ func some(n int, seed uint64) []Row {
 		r := &rows[i]
 		r.Offset, r.Timestamp, r.AppendMs, r.Position = offset, 1_700_000_000_000+int64(i)-random.Int64N(50),
 			1_700_000_000_000+int64(i/3), int64(i)
+		r.LogAppendTime = i%100 >= 70
 		offset += 1 + max(0, random.Int64N(40)-37)
 		r.Value = make([]byte, random.IntN(300))
 		for j := range r.Value {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 )
 
@@ -27,6 +26,8 @@ type File struct {
 	rows   int64
 	groups []*group
 
+	appendTimeRows appendTimeRows
+
 	falseIndex bool // see FalsePageIndex
 
 	// korvet's own files are sorted by offset. Other files are scanned once to find their order.
@@ -42,6 +43,8 @@ type group struct {
 	chunks  []*chunk // one per requested column; nil if the file lacks it
 	typed   *layout  // of the chunks after the fixed ones; nil if there are none
 	largest *chunk   // determines the stretches, which end at its page boundaries
+
+	appendTimeRows appendTimeRows // of the whole file
 
 	findMu sync.Mutex
 	found  bool // the pages of all chunks are known
@@ -91,7 +94,7 @@ func openFile(ctx context.Context, src Source, size int64, specs []columnSpec) (
 	if err != nil {
 		return nil, err
 	}
-	f := &File{size: size, rows: meta.rows, ordered: strings.HasPrefix(meta.createdBy, creator+" ")}
+	f := &File{size: size, rows: meta.rows, ordered: meta.byKorvet()}
 	f.falseIndex = f.ordered && meta.hasBinaryIndex()
 	if err := f.readGroups(meta, specs); err != nil {
 		return nil, err
@@ -139,7 +142,7 @@ func (f *File) Rows() int64 { return f.rows }
 // Weight returns the approximate size of the file's index in memory, in bytes.
 func (f *File) Weight() int64 {
 	f.orderMu.Lock()
-	weight := 128 + 32*int64(cap(f.runs))
+	weight := 128 + 32*int64(cap(f.runs)) + 16*int64(cap(f.appendTimeRows))
 	f.orderMu.Unlock()
 	for _, g := range f.groups {
 		weight += 128
@@ -160,6 +163,10 @@ func (f *File) readGroups(meta *footer, specs []columnSpec) error {
 	if err != nil {
 		return err
 	}
+	if f.appendTimeRows, err = meta.appendTimeRows(); err != nil {
+		return err
+	}
+
 	first := int64(0)
 	for i, rg := range meta.groups {
 		if rg.rows < 0 || rg.rows > f.rows-first {
@@ -168,7 +175,7 @@ func (f *File) readGroups(meta *footer, specs []columnSpec) error {
 		if rg.rows == 0 {
 			continue
 		}
-		g := &group{first: first, rows: rg.rows, chunks: make([]*chunk, len(specs))}
+		g := &group{first: first, rows: rg.rows, chunks: make([]*chunk, len(specs)), appendTimeRows: f.appendTimeRows}
 		for w, leaf := range found {
 			if leaf.column < 0 {
 				continue

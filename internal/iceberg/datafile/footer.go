@@ -3,6 +3,7 @@ package datafile
 import (
 	"encoding/binary"
 	"fmt"
+	"strings"
 )
 
 // Parquet's physical types.
@@ -23,7 +24,12 @@ type footer struct {
 	groups    []rowGroup
 	createdBy string
 	encoded   []byte // all of it
+
+	appendTimeText []byte // the value of appendTimeKey; nil if there is none
 }
+
+// byKorvet reports whether a Writer or a Joiner wrote the file.
+func (f *footer) byKorvet() bool { return strings.HasPrefix(f.createdBy, creator+" ") }
 
 // element is a node of the schema, which lists them depth first.
 type element struct {
@@ -68,6 +74,12 @@ func readFooter(b []byte) (*footer, error) {
 					break
 				}
 			}
+		case 5:
+			for range t.list(kind, wireStruct) {
+				if key, value := t.keyValue(); string(key) == appendTimeKey {
+					f.appendTimeText = value
+				}
+			}
 		case 6:
 			f.createdBy = string(t.bytes(kind))
 		default:
@@ -79,6 +91,21 @@ func readFooter(b []byte) (*footer, error) {
 		return nil, fmt.Errorf("%w: malformed footer", ErrCorrupt)
 	}
 	return f, nil
+}
+
+func (t *thrift) keyValue() (key, value []byte) {
+	t.structure(wireStruct, func(id int16, kind byte) bool {
+		switch id {
+		case 1:
+			key = t.bytes(kind)
+		case 2:
+			value = t.bytes(kind)
+		default:
+			return false
+		}
+		return true
+	})
+	return key, value
 }
 
 func (t *thrift) element() element {

@@ -26,6 +26,8 @@ const maxJoinedGroup = 32 << 20
 type Joiner struct {
 	file *pagewriter.File
 	data []byte // of one row group
+
+	appendTimeRows appendTimeRows
 }
 
 // NewJoiner begins a file. It takes those that a Writer has written with the same columns, KeyBloom and CreatedBy.
@@ -57,6 +59,11 @@ func (j *Joiner) Add(ctx context.Context, src Source, size, rows int64) error {
 	}
 	if !j.file.Matches(&meta) {
 		return ErrUnjoinable
+	}
+
+	before := j.file.Footer().NumRows
+	for _, r := range f.appendTimeRows {
+		j.appendTimeRows.add(before+r[0], before+r[1])
 	}
 
 	from := joinedFile{src: src, size: size, tail: tail}
@@ -99,6 +106,7 @@ func (j *Joiner) addGroup(ctx context.Context, from *joinedFile, group *format.R
 
 // Close writes the footer, and sets RowGroups and ColumnSizes of the file's summary.
 func (j *Joiner) Close(s *Summary) (err error) {
+	j.appendTimeRows.store(j.file.Footer())
 	s.RowGroups, err = j.file.Close()
 	s.ColumnSizes = columnSizes(j.file.Footer())
 	return err

@@ -23,6 +23,7 @@ func joinRows(n int) []Row {
 	rows := make([]Row, n)
 	for i := range rows {
 		rows[i].Offset = int64(i)
+		rows[i].LogAppendTime = i%7 > 2
 		rows[i].Key = []byte{byte(i)}
 		rows[i].Value = bytes.Repeat([]byte{byte(i)}, 250)
 		repeats := slices.Repeat([]Cell{{Valid: true, Int: int64(i)}}, 16)

@@ -8,6 +8,7 @@ import (
 
 // rows assembles rows from the columns of a stretch.
 type rows struct {
+	group   *group
 	at, to  int64
 	columns [fixedLeaves]column // the partition column is not read
 	typed   []column            // the leaves of the typed columns that the file was opened with
@@ -23,7 +24,7 @@ var rowsPool = sync.Pool{New: func() any { return new(rows) }}
 
 func newRows(g *group, parts []part, from, to int64) (*rows, error) {
 	r := rowsPool.Get().(*rows)
-	r.at, r.to = from, to
+	r.group, r.at, r.to = g, from, to
 	r.row = Row{}
 	r.headers = headerSection{body: r.headers.body[:0]}
 	for i := range r.columns {
@@ -73,6 +74,7 @@ func (r *rows) close() {
 		r.typed[i].release()
 	}
 	clear(r.cells)
+	r.group = nil
 	r.row = Row{}
 	if cap(r.headers.body) > maxRetained {
 		r.headers.body, r.section = nil, nil
@@ -95,6 +97,7 @@ func (r *rows) next() (*Row, error) {
 	row := &r.row
 	row.Position = r.at
 	row.Offset, row.Timestamp = r.columns[offsetColumn].int(), Millis(r.columns[timestampColumn].int())
+	row.LogAppendTime = r.group.appendTimeRows.has(r.group.first + r.at)
 	row.AppendMs = Millis(r.columns[appendTimeColumn].int())
 	row.Key, row.Value = r.columns[keyColumn].bytes(), r.columns[valueColumn].bytes()
 	if err := r.readHeaders(); err != nil {

@@ -83,6 +83,8 @@ type Writer struct {
 	groupRows int
 	summary   Summary
 
+	appendTimeRows appendTimeRows
+
 	sliceBegan time.Time
 }
 
@@ -141,6 +143,9 @@ func (w *Writer) Write(r *Row) error {
 	w.groupRows++
 
 	w.cells(r.Cells)
+	if r.LogAppendTime {
+		w.appendTimeRows.add(w.summary.Rows, w.summary.Rows+1)
+	}
 	w.updateSummary(r)
 
 	// Callers parse each row outside a turn, which takes longer than compressing it.
@@ -206,6 +211,7 @@ func (w *Writer) Close() (Summary, error) {
 	if err := w.endPages(w.columns); err != nil {
 		return w.summary, err
 	}
+	w.appendTimeRows.store(w.file.Footer())
 	rowGroups, err := w.file.Close()
 	if err != nil {
 		return w.summary, fmt.Errorf("end data file: %w", err)

@@ -148,7 +148,7 @@ func (f *File) Close() (rowGroups []int64, err error) {
 	return rowGroups, err
 }
 
-// Footer returns the file's metadata, which is complete after Close. The caller must not change it.
+// Footer returns the file's metadata, which is complete after Close. The caller may only add key-value metadata.
 func (f *File) Footer() *format.FileMetaData { return &f.meta }
 
 // encodeTail returns the column indexes, the offset indexes and the footer. Indexes of one kind are contiguous, which

@@ -37,8 +37,10 @@ func convertMessages(data []byte, from int64) (batches []byte, next int64, err e
 		var end int64
 		records, end, err = kafkaadmin.Decode("", message, next, kafkaadmin.ReadCommitted, decompressor)
 		for _, r := range records {
-			ms := r.Timestamp.UnixMilli()
-			out.Put(&record.Record{Offset: r.Offset, Timestamp: ms, Key: r.Key, Value: r.Value}, batch.None)
+			out.Put(&record.Record{
+				Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), LogAppendTime: r.Attrs.TimestampType() == 1,
+				Key: r.Key, Value: r.Value,
+			}, batch.None)
 		}
 		out.Finish()
 		next = max(next, end)

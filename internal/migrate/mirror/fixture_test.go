@@ -232,8 +232,8 @@ func (c *cluster) read(topic string) (lines []string) {
 		check(c.t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			if !r.Attrs.IsControl() {
-				lines = append(lines, fmt.Sprintf("%d %012d %d %#v %#v %#v", r.Partition, r.Offset,
-					r.Timestamp.UnixMilli(), r.Key, r.Value, r.Headers))
+				lines = append(lines, fmt.Sprintf("%d %012d %d %d %#v %#v %#v", r.Partition, r.Offset,
+					r.Timestamp.UnixMilli(), r.Attrs.TimestampType(), r.Key, r.Value, r.Headers))
 			}
 			if r.Offset+1 >= ends[r.Partition] {
 				delete(open, r.Partition)

@@ -127,7 +127,7 @@ func (k keyChecker) keysOnlyAtTarget(ctx context.Context) map[string]record.Reco
 	lost := map[string]record.Record{}
 	observe := func(r *record.Record, onlyAtTarget bool) {
 		if onlyAtTarget && r.Key != nil && r.Value != nil {
-			lost[string(r.Key)] = record.Record{Offset: r.Offset, Timestamp: r.Timestamp}
+			lost[string(r.Key)] = record.Record{Offset: r.Offset, Timestamp: r.Timestamp, LogAppendTime: r.LogAppendTime}
 		} else {
 			delete(lost, string(r.Key))
 		}
@@ -166,7 +166,8 @@ func (c *keyCheck) place(lost map[string]record.Record, gaps []int64) {
 	c.lost = len(keys)
 	c.unplaced = max(0, len(keys)-len(gaps))
 	for i, key := range keys[:c.lost-c.unplaced] {
-		tombstone := record.Record{Offset: gaps[i], Timestamp: lost[key].Timestamp, Key: []byte(key)}
+		tombstone := lost[key]
+		tombstone.Offset, tombstone.Key = gaps[i], []byte(key)
 		c.tombstones = append(c.tombstones, tombstone)
 	}
 	slices.SortFunc(c.tombstones, func(a, b record.Record) int { return cmp.Compare(a.Offset, b.Offset) })

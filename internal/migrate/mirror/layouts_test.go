@@ -27,8 +27,9 @@ func TestRecordsKeepTheirOffsetsInEveryLayout(t *testing.T) {
 		"tiered-shared": append([]string{"storage.layout=shared"}, tiered...),
 	}
 	for topic, settings := range targets {
-		p.from.create(topic, 3, "message.timestamp.type="+map[bool]string{true: "LogAppendTime", false: "CreateTime"}[topic == "batch"])
+		p.from.create(topic, 3)
 		p.from.fill(topic, 3, 50)
+		harness.Command(t, "topics", "alter", topic, "--config", "message.timestamp.type=LogAppendTime", "-b", p.from.broker.Addr)
 		p.from.transact(topic, 2, true, false, false, true, false)
 		p.from.deleteBefore(topic, 0, 23) // within a batch
 		p.from.deleteBefore(topic, 2, 50) // all

@@ -129,6 +129,7 @@ func (d *deletions) search(offset int64) int {
 // detached returns a tombstone that shares no memory with a response.
 func detached(r *record.Record) record.Record {
 	return record.Record{
-		Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Headers: bytes.Clone(r.Headers),
+		Offset: r.Offset, Timestamp: r.Timestamp, LogAppendTime: r.LogAppendTime,
+		Key: bytes.Clone(r.Key), Headers: bytes.Clone(r.Headers),
 	}
 }

@@ -12,8 +12,6 @@ type BuildOptions struct {
 	LeaderEpoch int32 // the epoch the records were written under
 	Codec       Codec
 	Level       int // of the codec; DefaultLevel for its own default
-	// LogAppendTime writes a batch with one timestamp for all its records. Put rejects a record with a different one.
-	LogAppendTime bool
 	// MaxBytes bounds the batch, header included and before compression; 0 means only the format's own bound.
 	// One record always fits.
 	MaxBytes int
@@ -32,6 +30,7 @@ type Builder struct {
 	baseTimestamp int64
 	lastDelta     int64
 	maxTimestamp  int64
+	logAppendTime bool // the type of the first record's timestamp
 }
 
 var _ record.Sink = (*Builder)(nil)
@@ -51,8 +50,8 @@ func (b *Builder) Len() int { return len(b.dst) - b.start }
 func (b *Builder) Count() int { return int(b.count) }
 
 // Put copies r into the batch. It returns false without adding r if the batch is full or cannot represent r: its offset
-// is more than 2^31-1 after the first, or its timestamp differs from the first in a batch that uses LogAppendTime or
-// began with a negative timestamp. The first record always fits.
+// is more than 2^31-1 after the first, its timestamp has another type, or that differs from the first in a batch that
+// uses LogAppendTime or began with a negative timestamp. The first record always fits.
 func (b *Builder) Put(r *record.Record) bool {
 	if b.count == 0 {
 		b.begin(r)
@@ -61,7 +60,7 @@ func (b *Builder) Put(r *record.Record) bool {
 	headers := max(len(r.Headers), 1)
 	body := 1 + varintSize(timestampDelta) + varintSize(offsetDelta) + fieldSize(r.Key) + fieldSize(r.Value) + headers
 	size := varintSize(int64(body)) + body
-	if b.count > 0 && !b.fits(offsetDelta, timestampDelta, size) {
+	if b.count > 0 && (r.LogAppendTime != b.logAppendTime || !b.fits(offsetDelta, timestampDelta, size)) {
 		return false
 	}
 
@@ -86,13 +85,14 @@ func (b *Builder) Put(r *record.Record) bool {
 func (b *Builder) begin(r *record.Record) {
 	b.baseOffset = r.Offset
 	b.baseTimestamp, b.maxTimestamp = r.Timestamp, r.Timestamp
+	b.logAppendTime = r.LogAppendTime
 	b.dst = slices.Grow(b.dst, HeaderSize)[:b.start+HeaderSize]
 }
 
 // fits reports whether another record of size bytes can be added. A batch with a negative base timestamp takes no other
 // timestamps, because Sarama treats a negative base as absent and would count the deltas from the year 1.
 func (b *Builder) fits(offsetDelta, timestampDelta int64, size int) bool {
-	timestampsMayDiffer := !b.opt.LogAppendTime && b.baseTimestamp >= 0
+	timestampsMayDiffer := !b.logAppendTime && b.baseTimestamp >= 0
 	timestampFits := timestampDelta == 0 || timestampsMayDiffer
 	return offsetDelta <= math.MaxInt32 && b.Len()+size <= b.opt.MaxBytes && timestampFits
 }
@@ -125,7 +125,7 @@ func (b *Builder) Finish() []byte {
 	}
 	raw := dst[b.start:]
 	attributes := int16(b.opt.Codec)
-	if b.opt.LogAppendTime {
+	if b.logAppendTime {
 		attributes |= appendTimeBit
 	}
 	producer := record.Txn{ProducerID: -1, ProducerEpoch: -1}

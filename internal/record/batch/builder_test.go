@@ -89,13 +89,14 @@ func TestBuilderStopsAtMaxOffsetDelta(t *testing.T) {
 
 func TestBuilderKeepsOneAppendTimePerBatch(t *testing.T) {
 	var b Builder
-	b.Reset(nil, BuildOptions{LogAppendTime: true})
+	b.Reset(nil, BuildOptions{})
 	for i, row := range []struct {
-		timestamp int64
-		want      bool
-	}{{50, true}, {50, true}, {51, false}, {49, false}} {
-		if got := b.Put(&record.Record{Offset: int64(i), Timestamp: row.timestamp}); got != row.want {
-			t.Errorf("append time %d: taken is %v", row.timestamp, got)
+		timestamp     int64
+		stamped, want bool
+	}{{50, true, true}, {50, true, true}, {51, true, false}, {49, true, false}, {50, false, false}} {
+		r := record.Record{Offset: int64(i), Timestamp: row.timestamp, LogAppendTime: row.stamped}
+		if got := b.Put(&r); got != row.want {
+			t.Errorf("%+v: taken is %v", r, got)
 		}
 	}
 	raw := b.Finish()

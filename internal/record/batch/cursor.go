@@ -44,7 +44,7 @@ func (c *Cursor) Next(r *record.Record) bool {
 	timestampDelta, at := readVarint64(rec, 1) // after the attributes
 	offsetDelta, at := readVarint32(rec, at)
 	r.Offset = c.baseOffset + int64(offsetDelta)
-	r.Timestamp = c.appendTime
+	r.Timestamp, r.LogAppendTime = c.appendTime, c.appended
 	if !c.appended {
 		r.Timestamp = addSaturating(c.baseTimestamp, timestampDelta)
 	}

@@ -12,9 +12,7 @@ func AppendTail(dst, raw []byte, from int64, level int) ([]byte, error) {
 	}
 	defer whole.Release()
 	h, _ := Peek(raw)
-	opt := BuildOptions{
-		LeaderEpoch: h.LeaderEpoch, Codec: h.Codec, Level: level, LogAppendTime: h.LogAppendTime, Txn: TxnOf(raw),
-	}
+	opt := BuildOptions{LeaderEpoch: h.LeaderEpoch, Codec: h.Codec, Level: level, Txn: TxnOf(raw)}
 	var builder Builder
 	builder.Reset(dst, opt)
 	var r record.Record

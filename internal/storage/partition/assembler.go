@@ -91,24 +91,26 @@ func (a *assembler) fail(e *redisstream.Entry, err error) {
 
 func (a *assembler) takeRecord(e *redisstream.Entry) bool {
 	a.txn = e.Txn
-	a.flushIfIncompatible(e.Record.Offset, e.AppendTime)
+	a.flushIfIncompatible(e.Record.Offset)
 	if !a.values.decode(e) {
 		return false
 	}
 	rec := a.addTimeHeader(&e.Record, int64(e.ID.Ms))
-	return a.put(rec, e.Size+len(rec.Headers)-len(e.Record.Headers), e.AppendTime)
+	return a.put(rec, e.Size+len(rec.Headers)-len(e.Record.Headers))
 }
 
-// takeRemote adds a record from the remote tier.
+// takeRemote adds a record from the remote tier. Only korvet's own data files have the types of their timestamps, and
+// not the oldest of them. For the others, the topic's setting and the append time tell.
 func (a *assembler) takeRemote(rec *record.Record, appendMs int64) bool {
-	return a.takePlain(rec, appendMs, a.logAppendTime && rec.Timestamp == appendMs)
+	rec.LogAppendTime = rec.LogAppendTime || a.logAppendTime && rec.Timestamp == appendMs
+	return a.takePlain(rec, appendMs)
 }
 
 // takePlain adds a record whose value is not compressed.
-func (a *assembler) takePlain(rec *record.Record, appendMs int64, appendTime bool) bool {
-	a.flushIfIncompatible(rec.Offset, appendTime)
+func (a *assembler) takePlain(rec *record.Record, appendMs int64) bool {
+	a.flushIfIncompatible(rec.Offset)
 	rec = a.addTimeHeader(rec, appendMs)
-	return a.put(rec, len(rec.Key)+len(rec.Value)+len(rec.Headers)+recordOverhead, appendTime)
+	return a.put(rec, len(rec.Key)+len(rec.Value)+len(rec.Headers)+recordOverhead)
 }
 
 // addTimeHeader returns the record with its append time as a header if the request asks for that, or else unchanged.
@@ -126,14 +128,14 @@ func (a *assembler) addTimeHeader(rec *record.Record, ms int64) *record.Record {
 const recordOverhead = 12
 
 // flushIfIncompatible ends the open batch if the record at offset cannot be part of it.
-func (a *assembler) flushIfIncompatible(offset int64, appendTime bool) {
-	if a.open && (appendTime != a.opt.LogAppendTime || offset >= a.epochEnd || a.txn != a.opt.Txn) {
+func (a *assembler) flushIfIncompatible(offset int64) {
+	if a.open && (offset >= a.epochEnd || a.txn != a.opt.Txn) {
 		a.flush()
 	}
 }
 
 // put adds a record of roughly the given size. It reports false if that would exceed the limit.
-func (a *assembler) put(rec *record.Record, bytes int, appendTime bool) bool {
+func (a *assembler) put(rec *record.Record, bytes int) bool {
 	if a.open {
 		if a.size()+bytes > a.limit {
 			return false
@@ -145,9 +147,7 @@ func (a *assembler) put(rec *record.Record, bytes int, appendTime bool) bool {
 	if !a.beginBatch(batch.HeaderSize + bytes) {
 		return false
 	}
-	a.opt = batch.BuildOptions{
-		Codec: a.codec, Level: a.level, LogAppendTime: appendTime, MaxBytes: maxBatchBytes, Txn: a.txn,
-	}
+	a.opt = batch.BuildOptions{Codec: a.codec, Level: a.level, MaxBytes: maxBatchBytes, Txn: a.txn}
 	a.opt.LeaderEpoch, a.epochEnd = epochOf(a.epochs, rec.Offset)
 	a.builder.Reset(a.out, a.opt)
 	a.open = true
@@ -246,7 +246,7 @@ func (a *assembler) beginBatch(bytes int) bool {
 func (a *assembler) rebuildBatch(e *redisstream.Entry) bool {
 	before := a.size()
 	all, err := e.EachRecord(a.request.Offset, func(rec *record.Record) bool {
-		return a.takePlain(rec, int64(e.ID.Ms), e.AppendTime)
+		return a.takePlain(rec, int64(e.ID.Ms))
 	})
 	if err != nil {
 		a.fail(e, err)

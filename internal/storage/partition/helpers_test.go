@@ -19,6 +19,8 @@ type plainRecord struct {
 	Offset    int64
 	Timestamp int64
 	Value     string
+
+	LogAppendTime bool
 }
 
 // records decodes an uncompressed stored batch with a decoder that is not ours.
@@ -44,10 +46,11 @@ func records(t testing.TB, raw []byte) []plainRecord {
 		}
 		rest = rest[n+int(length):]
 		ts := rb.FirstTimestamp + r.TimestampDelta64
-		if rb.Attributes&8 != 0 {
+		appendTime := rb.Attributes&8 != 0
+		if appendTime {
 			ts = rb.MaxTimestamp
 		}
-		out = append(out, plainRecord{rb.FirstOffset + int64(r.OffsetDelta), ts, string(r.Value)})
+		out = append(out, plainRecord{rb.FirstOffset + int64(r.OffsetDelta), ts, string(r.Value), appendTime})
 	}
 	return out
 }

@@ -99,7 +99,7 @@ func TestLogAppendTimeIsTheSameFromCacheAndFromRedis(t *testing.T) {
 			if opt.LogAppendTime {
 				ts = o.got.AppendTime
 			}
-			want = append(want, plainRecord{int64(2*i + k), ts, value})
+			want = append(want, plainRecord{int64(2*i + k), ts, value, opt.LogAppendTime})
 		}
 	}
 	cold := newFixture(t, s, "2/b", nil)

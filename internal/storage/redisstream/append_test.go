@@ -31,7 +31,10 @@ func TestEveryCombinationOfFieldsReadsBackAsWritten(t *testing.T) {
 			for _, key := range fields {
 				for _, h := range headers {
 					for _, ts := range []int64{-1, 0, 1_700_000_000_000, -1 << 40} {
-						list = append(list, record.Record{Value: value, Key: key, Headers: h, Timestamp: ts})
+						r := record.Record{Value: value, Key: key, Headers: h, Timestamp: ts}
+						migrated := r
+						migrated.LogAppendTime = true
+						list = append(list, r, migrated)
 					}
 				}
 			}
@@ -47,10 +50,9 @@ func TestEveryCombinationOfFieldsReadsBackAsWritten(t *testing.T) {
 			want := list[i]
 			want.Offset = offset + int64(i)
 			if !withTime {
-				want.Timestamp = int64(a.Ms)
+				want.Timestamp, want.LogAppendTime = int64(a.Ms), true
 			}
-			if !reflect.DeepEqual(e.Record, want) || e.AppendTime == withTime ||
-				e.ID != (ID{a.Ms, uint64(want.Offset)}) {
+			if !reflect.DeepEqual(e.Record, want) || e.ID != (ID{a.Ms, uint64(want.Offset)}) {
 				t.Fatalf("entry %+v, want record %+v", e, want)
 			}
 		}
@@ -86,7 +88,7 @@ func TestSeveralSourcesAreOneAppend(t *testing.T) {
 	if want := fmt.Sprintf("%[1]d-0 %[1]d-1 %[1]d-2 %[1]d-3 %[1]d-4", a.Ms); ids(got) != want {
 		t.Errorf("entries %s, want %s", ids(got), want)
 	}
-	if got[2].AppendTime || !got[3].AppendTime {
+	if got[2].Record.LogAppendTime || !got[3].Record.LogAppendTime {
 		t.Error("the sources' timestamp types are mixed up")
 	}
 	want := map[string]string{

@@ -12,7 +12,7 @@ const noHeaders = "\x00"
 
 // encoder encodes the XADD commands for one stream. It allocates nothing per record.
 type encoder struct {
-	heads   [6][]byte // "XADD <stream> NOMKSTREAM", indexed by the number of fields that follow
+	heads   [7][]byte // "XADD <stream> NOMKSTREAM", indexed by the number of fields that follow
 	id      []byte    // text of the next id; the sequence is incremented in place
 	msLen   int
 	tsField []byte // the last timestamp field, encoded
@@ -75,6 +75,10 @@ func (e *encoder) record(dst []byte, r *record.Record, withTime bool) []byte {
 	if withTime {
 		fields++
 	}
+	withType := withTime && r.LogAppendTime
+	if withType {
+		fields++
+	}
 	extra := min(len(e.txn), 1)
 	if fields == 0 {
 		dst = append(dst, e.heads[1+extra]...)
@@ -100,6 +104,9 @@ func (e *encoder) record(dst []byte, r *record.Record, withTime bool) []byte {
 	}
 	if withTime {
 		dst = e.timestamp(dst, r.Timestamp)
+	}
+	if withType {
+		dst = resp.AppendBulk(resp.AppendBulk(dst, typeField), logAppendTime)
 	}
 	if extra > 0 {
 		dst = append(dst, e.txn...)

@@ -26,9 +26,7 @@ type Entry struct {
 	Ref                     l0ref.Ref      // of a RefEntry
 	Control                 record.Control // of a ControlEntry
 	Txn                     record.Txn     // of a RecordEntry or BatchEntry
-	// AppendTime is set if the entry has no timestamp of its own, so that its records have the append time.
-	AppendTime bool
-	Size       int // bytes of the entry in Redis's reply
+	Size                    int            // bytes of the entry in Redis's reply
 
 	damage error // why it is an UnsupportedEntry
 }
@@ -110,10 +108,9 @@ func (p *entryParser) entry(e *Entry) {
 		p.fail("invalid id")
 		return
 	}
-	e.Record = record.Record{Offset: int64(e.ID.Seq), Timestamp: int64(e.ID.Ms)}
+	e.Record = record.Record{Offset: int64(e.ID.Seq), Timestamp: int64(e.ID.Ms), LogAppendTime: true}
 	e.FirstOffset, e.LastOffset = e.Record.Offset, e.Record.Offset
 	e.Kind = ForeignEntry
-	e.AppendTime = true
 	e.Batch = nil
 	e.Txn = record.Txn{}
 	for k := 0; k+1 < fields && !p.stopped(); k += 2 {

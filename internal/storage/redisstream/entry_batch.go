@@ -24,7 +24,6 @@ func (e *Entry) decodeBatch(raw []byte) {
 	}
 	e.Kind, e.Batch = BatchEntry, raw
 	e.FirstOffset = h.BaseOffset
-	e.AppendTime = h.LogAppendTime
 	e.Txn = batch.TxnOf(raw)
 }
 
@@ -40,13 +39,12 @@ func (e *Entry) decodeRef(value []byte) {
 	}
 	e.Kind, e.Ref = RefEntry, ref
 	e.FirstOffset = e.LastOffset - int64(ref.Count) + 1
-	e.AppendTime = ref.LogAppendTime
 }
 
 // Resolve turns a RefEntry into a BatchEntry, given the verified bytes that it refers to. It stamps raw in place.
 func (e *Entry) Resolve(raw []byte, leaderEpoch int32) {
 	batch.Stamp(raw, e.FirstOffset, leaderEpoch)
-	if e.AppendTime {
+	if e.Ref.LogAppendTime {
 		batch.StampAppendTime(raw, int64(e.ID.Ms))
 	}
 	e.Kind, e.Batch = BatchEntry, raw

@@ -35,11 +35,15 @@ const (
 
 // A RecordEntry has a field for each part of its record. The other kinds have a single field, named after the kind.
 const (
-	txnField     = "txn"     // last field of a transactional record: "<producer id> <epoch>"
-	batchField   = "batch"   // a Kafka record batch
-	refField     = "ref"     // an encoded l0ref.Ref
-	controlField = "control" // "1 commit|abort <producer id> <epoch> <coordinator epoch>"
+	typeField    = "timestamp-type" // follows a timestamp that is logAppendTime, but not this entry's
+	txnField     = "txn"            // last field of a transactional record: "<producer id> <epoch>"
+	batchField   = "batch"          // a Kafka record batch
+	refField     = "ref"            // an encoded l0ref.Ref
+	controlField = "control"        // "1 commit|abort <producer id> <epoch> <coordinator epoch>"
 )
+
+// logAppendTime is the only value of typeField.
+const logAppendTime = "LogAppendTime"
 
 // field parses one field; only is set if the entry has no other. Fields that korvet does not write are ignored.
 func (p *entryParser) field(e *Entry, only bool) {
@@ -60,9 +64,10 @@ func (p *entryParser) field(e *Entry, only bool) {
 	case "timestamp":
 		e.Kind = RecordEntry
 		if ts, ok := resp.ParseInt(value); ok {
-			e.Record.Timestamp = ts
-			e.AppendTime = false
+			e.Record.Timestamp, e.Record.LogAppendTime = ts, false
 		}
+	case typeField:
+		e.Record.LogAppendTime = string(value) == logAppendTime
 	case txnField:
 		if e.Kind == RecordEntry { // it comes last
 			e.decodeTxn(value)
@@ -133,7 +138,7 @@ func (e *Entry) MaxTimestamp() int64 {
 		h, _ := batch.Peek(e.Batch)
 		return h.MaxTimestamp
 	case RefEntry:
-		if e.AppendTime {
+		if e.Ref.LogAppendTime {
 			return e.Record.Timestamp
 		}
 		return e.Ref.MaxTimestamp

@@ -25,11 +25,7 @@ func (tt *typedTables) raiseFormat(from int) {
 }
 
 // releaseCommand runs a command of the release, which must succeed.
-func (in *installation) releaseCommand(args ...string) {
-	if out, err := run(in.T, in.release, args...); err != nil {
-		in.Fatalf("the release's %v: %v\n%s", args, err, out)
-	}
-}
+func (in *installation) releaseCommand(args ...string) { mustRun(in.T, in.release, args...) }
 
 // continueSamples returns the check that reads the release's round, and writes the second. The third follows korvet
 // upgrade.

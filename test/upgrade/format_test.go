@@ -144,10 +144,15 @@ func run(t *testing.T, binary string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, args...)
-	if binary != harness.Binary(t) {
-	}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
+}
+
+func mustRun(t *testing.T, binary string, args ...string) {
+	t.Helper()
+	if out, err := run(t, binary, args...); err != nil {
+		t.Fatalf("%s %v: %v\n%s", binary, args, err, out)
+	}
 }
 
 func signal(t *testing.T, s syscall.Signal, processes ...*harness.Broker) {

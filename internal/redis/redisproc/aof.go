@@ -9,11 +9,12 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/korvet-io/korvet/internal/redis/rdb"
 )
 
 // A power failure can leave the end of the append-only file cut off, or filled with zeros or other data. Like Kafka, the
@@ -159,8 +160,7 @@ func findCut(dir, path string, afterDamage bool) (cut, error) {
 		}
 	}
 
-	next, err := find(readFrom(f, damage), commandStart)
-	c.commands = next >= 0
+	c.commands, err = containsCommand(readFrom(f, damage))
 	return c, err
 }
 
@@ -196,25 +196,21 @@ func readFrom(f *os.File, offset int64) io.Reader {
 
 const firstCommand = "*2\r\n$6\r\nSELECT\r\n"
 
-var firstCommandPattern = regexp.MustCompile(regexp.QuoteMeta(firstCommand))
-
-// commandsStart returns the offset from which a file is to be checked. Redis 6.2 begins it with a snapshot, whose end
-// can only be inferred from the first command. A record could look like that, so a file that ends well is left to Redis.
+// commandsStart returns the offset from which a file is to be checked. Redis 6.2 begins it with a snapshot. If that is
+// damaged, the whole file is left to Redis.
 func commandsStart(f *os.File, size int64) (int64, error) {
 	const magic = "REDIS"
-	head, last := make([]byte, len(magic)), make([]byte, 1)
+	head := make([]byte, len(magic))
 	_, _ = f.ReadAt(head, 0) // a shorter file has no snapshot
 	if string(head) != magic {
 		return 0, nil
 	}
-	if _, err := f.ReadAt(last, size-1); err != nil || last[0] == '\n' {
-		return size, err
+
+	length, err := rdb.Length(readFrom(f, 0))
+	if errors.Is(err, rdb.ErrNoEnd) {
+		return size, nil
 	}
-	end, err := find(io.NewSectionReader(f, 0, size), firstCommandPattern)
-	if end < 0 {
-		return size, err
-	}
-	return end - int64(len(firstCommand)), nil
+	return length, err
 }
 
 // apply keeps a copy of the damaged end, and truncates the file.

@@ -157,20 +157,19 @@ func (s *commandScanner) skipArgument(size int) error {
 // commandStart matches a command up to the end of its name.
 var commandStart = regexp.MustCompile(`\*[1-9][0-9]{0,9}\r\n\$[1-9][0-9]?\r\n[A-Za-z]{3,32}\r\n`)
 
-// find returns the offset after the first match of a pattern in in, or -1. A match must be shorter than 64 bytes.
-func find(in io.Reader, pattern *regexp.Regexp) (int64, error) {
-	const overlap = 64
+// containsCommand reports whether in has a match of commandStart.
+func containsCommand(in io.Reader) (bool, error) {
+	const overlap = 64 // longer than a match
 	r := bufio.NewReaderSize(in, scanBuffer)
-	for offset := int64(0); ; offset += scanBuffer - overlap {
+	for {
 		window, err := r.Peek(scanBuffer)
-		if match := pattern.FindIndex(window); match != nil {
-			return offset + int64(match[1]), nil
-		}
-		if errors.Is(err, io.EOF) {
-			return -1, nil
-		}
-		if err != nil {
-			return -1, err
+		switch {
+		case commandStart.Match(window):
+			return true, nil
+		case errors.Is(err, io.EOF):
+			return false, nil
+		case err != nil:
+			return false, err
 		}
 		_, _ = r.Discard(scanBuffer - overlap) // it is buffered
 	}

@@ -102,9 +102,14 @@ func TestDamageThatCommandsFollowIsRefused(t *testing.T) {
 }
 
 func TestSingleFileWithASnapshotIsRepaired(t *testing.T) {
-	const snapshot = "REDIS0009\xfa\x00\r\n\xff12345678"
+	// Redis 6.2 wrote this, for a value that looks like the snapshot's end and the first command.
+	const snapshot = "REDIS0009\xfa\tredis-ver\x056.2.6\xfa\nredis-bits\xc0@\xfa\x05ctime\xc2J\x0fAk\xfa\x08used-mem" +
+		"\xc2\xf0N\r\x00\xfa\x0caof-preamble\xc0\x00\xfe\x00\xfb\x01\x00\x00\x01k\x11\xff" + firstCommand +
+		"\xff\x8a'\xc6[\xa53\xaf\xc7"
+	damaged := strings.Replace(snapshot, "used", "USED", 1) + zeros(9)
 	for content, want := range map[string]string{
 		snapshot: snapshot, snapshot + intact: snapshot + intact, snapshot + intact + zeros(9): snapshot + intact,
+		snapshot + zeros(9): snapshot, snapshot + intact + zeros(9) + "\r\n": snapshot + intact, damaged: damaged,
 	} {
 		path := filepath.Join(t.TempDir(), singleAOF)
 		must(t, os.WriteFile(path, []byte(content), 0o600))

@@ -3,7 +3,6 @@ package worker
 import (
 	"context"
 	"log/slog"
-	"math"
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -14,8 +13,6 @@ import (
 const (
 	// maxSteps bounds the steps at one partition in one tick. The next tick continues.
 	maxSteps = 64
-	// nodeBytes is Redis's default size of a stream node.
-	nodeBytes = 4096
 	// sizeTolerance is the fraction by which a partition may exceed retention.bytes without another step.
 	sizeTolerance = 0.01
 )
@@ -260,24 +257,14 @@ func (r *retention) startByTime(ctx context.Context, t *tick.Target, z *size, cu
 	return max(start, int64(z.firstRetained.Seq)), nil
 }
 
-// startBySize returns the first offset that retention.bytes keeps. Within a stream it estimates the number of records
-// to remove from the mean size of the oldest ones; the next step measures the remainder again.
+// startBySize returns the first offset that retention.bytes keeps. Within a stream it may remove too little,
+// and the next step measures the remainder again.
 func (r *retention) startBySize(ctx context.Context, t *tick.Target, z *size) (int64, error) {
 	start, excess, number := oversizeStart(t, z)
 	if start > t.Status.LogStart || float64(excess) <= sizeTolerance*float64(t.Config.RetentionBytes) {
 		return start, nil
 	}
-	if t.Status.Layout != record.RecordLayout {
-		return r.offsetAfterBytes(ctx, t, number, excess)
-	}
-	first, entries := offsetRange(t, number)
-	nodes := int(min(excess/nodeBytes+1, math.MaxInt32))
-	usages, err := r.redis.MemoryUsage(ctx, []string{streamOf(t, number)}, nodes)
-	if err != nil || usages[0] == 0 {
-		return start, err
-	}
-	count := int64(float64(excess) / float64(usages[0]) * float64(entries))
-	return max(start, max(first, t.Status.LogStart)+count), nil
+	return r.offsetAfterBytes(ctx, t, number, excess)
 }
 
 // streamOf returns the key of a segment's stream. Number -1 means the open segment.

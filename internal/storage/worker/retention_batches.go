@@ -14,7 +14,7 @@ import (
 const batchTrimStep = 16
 
 // offsetAfterBytes returns the offset after the oldest entries of a stream that together use at most the given bytes.
-// It reads them, because an entry may hold any number of offsets. Streams with references are only dropped whole.
+// It reads them, because they may be much larger than the stream's mean. Streams with references are only dropped whole.
 func (r *retention) offsetAfterBytes(ctx context.Context, t *tick.Target, number, bytes int64) (int64, error) {
 	hasReferences := func(seg redisstream.Segment) bool { return seg.Number == number && seg.Referenced > 0 }
 	openWithReferences := number < 0 && t.Status.Referenced > 0

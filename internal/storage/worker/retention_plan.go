@@ -119,7 +119,8 @@ func localRetentionExpired(t *tick.Target, seg redisstream.Segment, rest int64) 
 }
 
 // trimDue returns the segment whose oldest entries lie below the log start and must be trimmed: the open segment (-1),
-// or a huge sealed segment in which at least segment.bytes can be freed.
+// or a huge sealed segment in which at least segment.bytes can be freed. With retention.bytes, any part of a huge
+// segment is due, because that limit must not delete by an estimate of what is left.
 func trimDue(t *tick.Target, z *size) (number int64, due bool) {
 	status := &t.Status
 	for _, seg := range status.Segments {
@@ -127,7 +128,9 @@ func trimDue(t *tick.Target, z *size) (number int64, due bool) {
 			continue
 		}
 		bytes := z.sealed[seg.Number]
-		return seg.Number, isHuge(t, bytes) && bytes-t.BytesInLog(seg, bytes) >= segmentBytes(t)
+		worthwhile := bytes-t.BytesInLog(seg, bytes) >= segmentBytes(t)
+		needsSize := t.Config.RetentionBytes >= 0 && seg.Base < status.LogStart
+		return seg.Number, isHuge(t, bytes) && (worthwhile || needsSize)
 	}
 	return -1, status.Length > 0 && int64(status.First.Seq) < status.LogStart
 }

@@ -82,20 +82,39 @@ func TestRetentionBytesDropsSegmentsWhileTheRestReachesTheLimit(t *testing.T) {
 }
 
 func TestRetentionBytesTrimsAnUnsegmentedStreamToTheSize(t *testing.T) {
-	r := newRig(t)
-	p := r.Create("t", map[string]string{"retention.bytes": "2000000", "segment.bytes": "-1"})
-	p.Add(3000, 0, 100)
-	p.Add(4000, 0, 1000)
-	r.Tick()
-	if got := p.MemoryUsed(); got < 2_000_000 || got > 2_030_000 {
-		t.Errorf("%d bytes are left of 4.9 million, want 2 million", got)
+	for name, sizes := range map[string][2]int{"growing records": {100, 1000}, "shrinking records": {1000, 100}} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			p := r.Create("t", map[string]string{"retention.bytes": "2000000", "segment.bytes": "-1"})
+			p.Add(4000, 0, sizes[0])
+			p.Add(4000, 0, sizes[1])
+			r.Tick()
+			if got := p.MemoryUsed(); got < 2_000_000 || got > 2_030_000 {
+				t.Errorf("%d bytes are left of 5 million, want 2 million", got)
+			}
+			v := p.Status()
+			p.Expect(v.LogStart, v.LogStart)
+			before := v.LogStart
+			r.Tick()
+			if after := p.Status().LogStart; after != before {
+				t.Errorf("the log start moved from %d to %d although nothing was written", before, after)
+			}
+		})
 	}
-	v := p.Status()
-	p.Expect(v.LogStart, v.LogStart)
-	before := v.LogStart
+}
+
+func TestRetentionBytesKeepsItsSizeOfAHugeSegmentWhoseRecordsShrink(t *testing.T) {
+	r := newRig(t)
+	p := r.Create("t", map[string]string{"retention.bytes": "4000000", "segment.bytes": "1048576"})
+	p.Add(100, 0, 50_000)
+	p.Add(20_000, 0, 100)
+	p.Seal()
 	r.Tick()
-	if after := p.Status().LogStart; after != before {
-		t.Errorf("the log start moved from %d to %d although nothing was written", before, after)
+	if got := p.MemoryUsed(); got < 4_000_000 || got > 4_100_000 {
+		t.Errorf("%d bytes are left of 8 million, want 4 million", got)
+	}
+	if start := p.Status().LogStart; start == 0 || start >= 100 {
+		t.Errorf("the log starts at %d, want it among the large records", start)
 	}
 }
 

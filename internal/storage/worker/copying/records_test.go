@@ -57,7 +57,7 @@ func TestRecordsAreCopiedAsTheyAre(t *testing.T) {
 		{Record: record.Record{Offset: 0, Timestamp: 5, Value: []byte{}}, AppendMs: ms},
 		{Record: record.Record{Offset: 1, Timestamp: -1, Value: []byte("v"), Key: []byte{}}, AppendMs: ms},
 		{Record: record.Record{Offset: 2, Timestamp: 7, Key: []byte("k")}, AppendMs: ms + 1},
-		{Record: record.Record{Offset: 3, Timestamp: ms + 1}, AppendMs: ms + 1},
+		{Record: record.Record{Offset: 3, Timestamp: ms + 1, LogAppendTime: true}, AppendMs: ms + 1},
 		{
 			Record:   record.Record{Offset: 4, Timestamp: 99999999999999, Value: []byte("w"), Headers: []byte(many)},
 			AppendMs: ms + 3,

@@ -139,11 +139,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 	for rule, opt := range Rules {
 		t.Run(string(rule), func(t *testing.T) {
 			opt.Without = rule
-			enough := 60
-			if rule == RuleStrict { // only one seed in 30 depends on it
-				enough = 180
-			}
-			n := seeds(t, enough)
+			n := seeds(t, 300) // only one seed in 50 depends on some rules, and the first that breaks ends the run
 			broken, found, stats := newFixture(t).runSeeds(n, opt)
 			t.Logf("broken: %v; %+v", summary(found), stats)
 			if broken == 0 {

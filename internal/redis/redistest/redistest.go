@@ -122,6 +122,9 @@ func (s *Server) Replica(args ...string) *Server {
 	before := s.onlineReplicas()
 	r := Start(s.t, append([]string{"--replicaof", "127.0.0.1", strconv.Itoa(s.Port)}, args...)...)
 	Eventually(s.t, "the replica to be online", func() bool { return s.onlineReplicas() > before })
+	Eventually(s.t, "the primary to end its snapshot", func() bool { // until then it refuses another one
+		return strings.Contains(s.Text("INFO", "persistence"), "rdb_bgsave_in_progress:0")
+	})
 	return r
 }
 

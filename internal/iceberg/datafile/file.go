@@ -163,7 +163,8 @@ func (f *File) readGroups(meta *footer, specs []columnSpec) error {
 	if err != nil {
 		return err
 	}
-	if f.appendTimeRows, err = meta.appendTimeRows(); err != nil {
+	f.appendTimeRows, err = meta.appendTimeRows()
+	if err != nil {
 		return err
 	}
 

@@ -24,7 +24,8 @@ var rowsPool = sync.Pool{New: func() any { return new(rows) }}
 
 func newRows(g *group, parts []part, from, to int64) (*rows, error) {
 	r := rowsPool.Get().(*rows)
-	r.group, r.at, r.to = g, from, to
+	r.group = g
+	r.at, r.to = from, to
 	r.row = Row{}
 	r.headers = headerSection{body: r.headers.body[:0]}
 	for i := range r.columns {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/l0"
@@ -16,13 +17,22 @@ import (
 // deadline.
 type objectStore struct {
 	uploads []l0.Upload
-	objects [][]byte // by id
+
+	mu      sync.Mutex // a broker reads ahead in the background
+	objects [][]byte   // by id
 }
 
 func (s *objectStore) Upload(u l0.Upload) { s.uploads = append(s.uploads, u) }
 
+// Read fails for an unknown object. A read-ahead can outlast its run, and then finds the next run's references in Redis.
 func (s *objectStore) Read(_ context.Context, refs []l0ref.Ref) (batches [][]byte, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
 	for _, ref := range refs[:min(len(refs), 3)] {
+		if ref.Object.ID >= uint64(len(s.objects)) {
+			return nil, errors.New("no such object")
+		}
 		batches = append(batches, bytes.Clone(s.objects[ref.Object.ID]))
 	}
 	return batches, nil
@@ -48,7 +58,9 @@ func (w *world) finishUpload() bool {
 	if w.chance(0.8) {
 		object.UploadEpoch++
 	}
+	s.mu.Lock()
 	s.objects = append(s.objects, bytes.Clone(u.Raw))
+	s.mu.Unlock()
 	u.Done(l0ref.Ref{Object: object, Length: object.Size, Count: header.Count}, nil)
 	return true
 }

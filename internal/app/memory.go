@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/health/memory"
 	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/storage/overflow"
@@ -54,8 +53,7 @@ func (p *parts) runMemory(ctx context.Context) {
 	}
 	w := &overflow.Watcher{
 		HighWater: p.cfg.Storage.Worker.HighWaterPercent, Topics: topics{p.store.Topics, p.wakeWorker},
-		Memory: p.memory, Allowed: func() error { return p.store.Require(topicconfig.Overflow) },
-		Overflowed: p.topicOverflowed, Log: p.workerLog(),
+		Memory: p.memory, Overflowed: p.topicOverflowed, Log: p.workerLog(),
 	}
 	p.running.Go(func() { w.Run(ctx) })
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/operations/recovery/crash"
 	"github.com/korvet-io/korvet/internal/operations/recovery/rewind"
@@ -146,9 +145,6 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 		return err
 	}
 	p.guards.awaitSweep(ctx, p.redis)
-	if err := p.checkDefaults(); err != nil {
-		return err
-	}
 	if err := p.guards.checkMessages(ctx, p.store.Cluster.ID()); err != nil {
 		return backend.MessagesError(err)
 	}
@@ -375,28 +371,4 @@ func topicNamed(store *metadata.Store, name string) *metadata.Topic {
 func topicExists(store *metadata.Store, topic, id string) bool {
 	t := topicNamed(store, topic)
 	return t != nil && partition.Ref{ID: t.ID}.TopicID() == id
-}
-
-// checkDefaults refuses to start with a default that the installation's format does not support.
-func (p *parts) checkDefaults() error {
-	if err := p.store.Require(topicconfig.ColumnPrefixes); err != nil && p.cfg.Storage.Remote.ColumnPrefix != "" {
-		return fmt.Errorf("%s cannot be set yet: %w", config.ColumnPrefixSetting, err)
-	}
-
-	for _, pattern := range p.cfg.Topics {
-		isAuto := pattern.Configs[topicconfig.ValueFormatName] == topicconfig.AutoFormat
-		if err := p.store.Require(topicconfig.AutoTables); err != nil && isAuto {
-			return fmt.Errorf("remote-value-format=auto cannot be set yet for the topics %s: %w", pattern.Name, err)
-		}
-		if err := p.store.Require(topicconfig.TableHistory); err != nil && topicconfig.WantsHistory(pattern.Configs) {
-			return fmt.Errorf("table-retention-time cannot be set yet for the topics %s: %w", pattern.Name, err)
-		}
-	}
-
-	for name, layout := range p.cfg.DefaultLayouts {
-		if err := p.store.Require(topicconfig.Layouts); err != nil {
-			return fmt.Errorf("%s=%s cannot be set yet: %w", name, layout, err)
-		}
-	}
-	return nil
 }

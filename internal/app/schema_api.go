@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 
@@ -41,14 +40,9 @@ func (h *httpService) schemaAPI() http.Handler {
 func newRegistry(p *parts, defaultLevel string) *registry.Registry {
 	return registry.New(p.schemas, registry.Options{
 		DefaultLevel: defaultLevel,
-		AllowRules:   func() error { return p.store.Schema().Require(topicconfig.SchemaRules) },
 		TopicsNaming: p.topicsNaming,
 		Added:        p.expectColumns,
 		Audit:        p.audit,
-		AllowTwins: func() bool {
-			isOld := func(n metadata.Node) bool { return n.MaxFormat < topicconfig.SchemaRules.Format }
-			return !slices.ContainsFunc(p.store.Cluster.Nodes(), isOld)
-		},
 	})
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/backend"
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/kafka/api"
@@ -61,7 +60,6 @@ func (k *kafkaRole) openShareGroups() api.ShareGroups {
 	}
 	return api.ShareGroups{
 		Heartbeat: k.groups.ShareHeartbeat, Dispatch: s.dispatch, Offsets: s.offsets,
-		CheckFormat: func() error { return p.store.Require(topicconfig.ShareGroups) },
 	}
 }
 

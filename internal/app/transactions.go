@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
 	"github.com/korvet-io/korvet/internal/kafka/api"
@@ -36,6 +35,5 @@ func (k *kafkaRole) openTransactions() api.Transactions {
 	})
 	return api.Transactions{
 		Coordinator: k.transactions, Logs: reportedLogs{p.logs, p.activity}, Offsets: k.groups,
-		CheckFormat: func() error { return p.store.Require(topicconfig.Transactions) },
 	}
 }

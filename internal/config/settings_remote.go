@@ -10,9 +10,6 @@ import (
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
-// ColumnPrefixSetting is the name of Remote.ColumnPrefix.
-const ColumnPrefixSetting = "korvet.storage.remote.iceberg.column-prefix"
-
 // Remote holds the settings of the remote tier.
 type Remote struct {
 	Path          string // a file, s3, gs, abfs, abfss or hdfs URL; empty disables the tier
@@ -113,7 +110,7 @@ func remoteSettings() []setting {
 		{name: group + "iceberg.key-bloom-filter", def: "false",
 			field: func(c *Config) any { return &of(c).BloomFilter },
 			doc:   "Writes a Bloom filter of the keys into each data file, so that a lookup by key can skip files."},
-		{name: ColumnPrefixSetting,
+		{name: "korvet.storage.remote.iceberg.column-prefix",
 			field: func(c *Config) any { return &of(c).ColumnPrefix },
 			check: func(v any) string { return topicconfig.CheckColumnPrefix(v.(string)) },
 			doc: "Default `remote.storage.iceberg.column.prefix` for topics that get a table from now on. Existing " +

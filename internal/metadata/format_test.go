@@ -6,12 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestHeartbeatsFollowTheFormat(t *testing.T) {
 	redis := redistest.Start(t)
-	redis.Do("HSET", "korvet:meta", "format", "1", "cluster_id", "c")
+	redis.Do("HSET", "korvet:meta", "format", "8", "cluster_id", "c")
 	opt := options(t, 1)
 	opt.Heartbeat = time.Millisecond
 	s := open(t, redis, opt)
@@ -19,16 +20,16 @@ func TestHeartbeatsFollowTheFormat(t *testing.T) {
 		command []string
 		want    int
 	}{
-		{[]string{"DEL", "korvet:meta"}, 1}, // losing the installation marker is no upgrade
-		{[]string{"HSET", "korvet:meta", "format", "2"}, 2},
-		{[]string{"HSET", "korvet:meta", "format", "1"}, 2}, // a failover lost the upgrade
+		{[]string{"DEL", "korvet:meta"}, 8}, // losing the installation marker is no upgrade
+		{[]string{"HSET", "korvet:meta", "format", "9"}, 9},
+		{[]string{"HSET", "korvet:meta", "format", "8"}, 9}, // a failover lost the upgrade
 	} {
 		redis.Do(step.command...)
 		beat := s.Heartbeat(t.Context())
 		marker, err := ReadInstallationMarker(t.Context(), redis.Client(), "korvet")
-		_, refused := opt.Schema.Create("t", map[string]string{"storage.layout": "batch"})
-		if beat != nil || err != nil || marker.Format != step.want || (refused == nil) != (step.want == 2) {
-			t.Errorf("after %v: marker %+v, errors %v, %v; batch layout: %v", step.command, marker, beat, err, refused)
+		refused := opt.Schema.Require(topicconfig.MisfitsColumn)
+		if beat != nil || err != nil || marker.Format != step.want || (refused == nil) != (step.want == 9) {
+			t.Errorf("after %v: marker %+v, errors %v, %v; a feature of format 9: %v", step.command, marker, beat, err, refused)
 		}
 	}
 	redis.Do("HSET", "korvet:meta", "format", strconv.Itoa(NewestFormat+1))

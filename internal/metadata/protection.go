@@ -43,7 +43,7 @@ func (ts *Topics) checkUnprotected(ctx context.Context, t *Topic) error {
 	}
 
 	_, decided := stored.Configs[topicconfig.DeletionProtection]
-	mayBeForgotten := !decided && !ts.caughtUp() && ts.cache.schema.Allows(topicconfig.Protection)
+	mayBeForgotten := !decided && !ts.caughtUp()
 	switch {
 	case topicconfig.Protected(stored.Configs):
 		return topicconfig.ErrProtected

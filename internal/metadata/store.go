@@ -153,9 +153,6 @@ func (s *Store) Schema() *topicconfig.Schema { return s.opt.Schema }
 // Format returns the installation's storage format as of the last heartbeat.
 func (s *Store) Format() int { return s.installation.currentFormat() }
 
-// Require fails if the installation's storage format is too old for a feature.
-func (s *Store) Require(f topicconfig.Feature) error { return s.installation.opt.Schema.Require(f) }
-
 // Healthy reports whether the last heartbeat succeeded. In a Redis Cluster, one responding shard is enough.
 func (s *Store) Healthy() bool { return s.conn.healthy.Load() }
 

@@ -26,7 +26,13 @@ func transactionPrograms(t *testing.T, java, python string) map[string][]string 
 	}
 }
 
-func runTransactionPrograms(t *testing.T, addr string, expected func(stdout, stderr string) bool) {
+func TestTransactionsCommitAbortAndFence(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts three brokers")
+	}
+	t.Parallel()
+	addr := harness.StartProduction(t, harness.Profile{Brokers: 3, FileTier: true}).Brokers[0].Addr
+
 	for name, command := range transactionPrograms(t, "Transactions.java", "transactions_confluent.py") {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -35,32 +41,11 @@ func runTransactionPrograms(t *testing.T, addr string, expected func(stdout, std
 			var stderr strings.Builder
 			cmd := exec.CommandContext(ctx, command[0], append(command[1:], addr, name)...)
 			cmd.Stderr, cmd.SysProcAttr = &stderr, harness.EndWithParent()
-			if out, err := cmd.Output(); !expected(string(out), stderr.String()) {
+			if out, err := cmd.Output(); string(out) != "fenced\n0 committed\n6 last\noffset 1\n" {
 				t.Errorf("%v\n%s\n%s", err, out, &stderr)
 			}
 		})
 	}
-}
-
-func TestTransactionsCommitAbortAndFence(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts three brokers")
-	}
-	t.Parallel()
-	p := harness.StartProduction(t, harness.Profile{Brokers: 3, FileTier: true})
-	runTransactionPrograms(t, p.Brokers[0].Addr, func(stdout, _ string) bool { return stdout == "fenced\n0 committed\n6 last\noffset 1\n" })
-}
-
-func TestTransactionsOnTheOldFormatNameTheUpgrade(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a JVM")
-	}
-	t.Parallel()
-	b := harness.Start(t, harness.Options{Own: true})
-	b.Stop()
-	b.Redis.Do("HSET", "korvet:meta", "format", "1")
-	b.Restart()
-	runTransactionPrograms(t, b.Addr, func(stdout, stderr string) bool { return stdout == "" && strings.Contains(stderr, "korvet upgrade") })
 }
 
 func TestApplicationsCarryOnAfterRedisHasLostPartOfATransaction(t *testing.T) {

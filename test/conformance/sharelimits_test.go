@@ -37,21 +37,6 @@ func TestShareLocksAndMembersExpire(t *testing.T) {
 	c.eventually("silent members are removed", func() bool { return strings.HasPrefix(c.describedShareGroup(m.group), "OK Empty") })
 }
 
-func TestShareGroupsNeedFormat3(t *testing.T) {
-	t.Parallel()
-	to := startOwn(t)
-	to.own.Stop()
-	to.own.Redis.Do("HSET", "korvet:meta", "format", "2")
-	to.own.Restart()
-	c := dial(t, to)
-	m := c.sharerOf(c.newGroup(), c.newTopic())
-	if r := ask[*kmsg.ShareGroupHeartbeatResponse](c, m.beatRequest()); !strings.Contains(text(r.ErrorMessage), "korvet upgrade") {
-		t.Errorf("heartbeat: %s: %s", code(r.ErrorCode), text(r.ErrorMessage))
-	}
-	expectShare(t, "reset", c.codeOf(alterShareOffsets(m.group, m.topic, 0, 0), 0), "UNSUPPORTED_VERSION")
-	expectShare(t, "fetch", m.fetch(), "partition UNKNOWN_TOPIC_OR_PARTITION")
-}
-
 func TestIgnoredShareSettingIsLogged(t *testing.T) {
 	t.Parallel()
 	c := dial(t, startOwn(t))

@@ -134,8 +134,8 @@ func TestDeclaredTopicsWaitForMemoryWhileTheBrokerServes(t *testing.T) {
 func TestDeclaredTopicsThatAreRefusedStopTheStart(t *testing.T) {
 	r := startSmallRewindRig(t)
 	b := r.replaceBroker(declare+"[0]=orders::json", declare+"[0].config.local.retention.ms=30d",
-		declare+"[1]=newer::json", declare+"[1].config.remote.storage.iceberg.column.prefix=k_")
-	r.Redis.Do("HSET", "korvet:meta", "format", "6")
+		declare+"[1]=newer::json", declare+"[1].config.remote.storage.iceberg.columns=at:timestamp_ntz_s")
+	r.Redis.Do("HSET", "korvet:meta", "format", "8")
 
 	b.Launch()
 	code := b.AwaitExit()

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -187,26 +186,4 @@ func TestOverflowContinuesAcrossAFailover(t *testing.T) {
 	p.Deployment.Failover(streamKey(job.Topic, 0))
 	job.Produce(t, 25e6)
 	job.Verify(t)
-}
-
-func TestOverflowWaitsForTheUpgrade(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
-	t.Parallel()
-	p := harness.StartProduction(t, harness.Profile{FileTier: true, MaxMemory: "16mb", Args: []string{"--korvet.storage.remote.overflow=true"}})
-	b := p.Brokers[0]
-	b.Stop()
-	p.Redis.Do("HSET", "korvet:meta", "format", "2")
-	b.Restart()
-	job := autoJob(p.Seeds(), "events", hexValues(1000))
-	job.Produce(t, 10e6)
-	awaitLog(t, b, "overflowed topics need storage format 3")
-	if n := b.Metric("korvet_storage_overflows_total"); n != 0 {
-		t.Fatalf("%v topics overflowed", n)
-	}
-	harness.Command(t, append([]string{"upgrade"}, p.Settings...)...)
-	job.Produce(t, 15e6)
-	job.Verify(t)
-	redistest.Eventually(t, "the overflow to be counted", func() bool { return b.Metric("korvet_storage_overflows_total") == 1 })
 }

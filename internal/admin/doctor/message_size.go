@@ -18,11 +18,6 @@ func (d diagnosis) messageSizes(ctx context.Context, s *direct.Storage) (finding
 	if err != nil {
 		return nil
 	}
-	installation, err := metadata.ReadInstallationMarker(ctx, s.Redis, d.Namespace)
-	if err != nil {
-		return nil
-	}
-	schema.SetFormat(installation.Format)
 	topics, _ := metadata.ReadResolvedTopics(ctx, s.Redis, d.Namespace, schema)
 	if _, _, err := s.Messages.Memory(ctx); err != nil { // This also finds the primaries.
 		return nil
@@ -35,7 +30,7 @@ func (d diagnosis) messageSizes(ctx context.Context, s *direct.Storage) (finding
 			bySettings[t.Config] = append(bySettings[t.Config], t.Name)
 		}
 	}
-	policy := batchlimit.Policy{Settings: batchlimit.NewSettings(d.Config), Schema: schema, Redis: s.Messages}
+	policy := batchlimit.Policy{Settings: batchlimit.NewSettings(d.Config), Redis: s.Messages}
 	byWarning := map[string][]string{}
 	for settings, names := range bySettings {
 		if warning := policy.Warning(ctx, &settings); warning != "" {

@@ -43,10 +43,6 @@ func firstNames(topics []string) string {
 
 // overflow reports the topics that have overflowed.
 func (d diagnosis) overflow(ctx context.Context, client rueidis.Client) []Finding {
-	installation, err := metadata.ReadInstallationMarker(ctx, client, d.Namespace)
-	if err != nil {
-		return nil
-	}
 	all, err := metadata.ReadTopics(ctx, client, d.Namespace)
 	if err != nil {
 		return nil
@@ -58,9 +54,5 @@ func (d diagnosis) overflow(ctx context.Context, client rueidis.Client) []Findin
 		return nil
 	}
 	check := Check{Area: "overflow"}
-	if installation.Format < topicconfig.Overflow.Format {
-		return []Finding{check.Warn("no topic can overflow to the remote tier in this storage format",
-			"update all brokers and workers, then run 'korvet upgrade'")}
-	}
 	return []Finding{check.Overflowed(slices.Sorted(maps.Keys(all)))}
 }

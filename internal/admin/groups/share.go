@@ -125,9 +125,7 @@ func resetShare(ctx context.Context, client *kadm.Client, group string, plan []N
 		offsets.AddOffset(one.Topic, one.Partition, one.Offset, -1)
 	}
 	responses, err := client.AlterShareGroupOffsets(ctx, group, offsets)
-	if errors.Is(err, kerr.UnsupportedVersion) {
-		return kafkaadmin.GroupError("reset offsets of", group, err, "share groups need `korvet upgrade`")
-	} else if err = cmp.Or(err, responses.Error()); err != nil {
+	if err = cmp.Or(err, responses.Error()); err != nil {
 		return kafkaadmin.GroupError("reset offsets of", group, err, "")
 	}
 	return nil

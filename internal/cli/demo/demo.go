@@ -158,7 +158,7 @@ func (r *run) connect(ctx context.Context) error {
 	if r.opt.Endpoints.Catalog != "" {
 		r.purchases, err = preparePurchases(ctx, admin, r.opt.Endpoints.HTTP)
 		if err != nil {
-			r.noteError(err) // the data directory of an earlier release needs `korvet upgrade`
+			r.noteError(err)
 		}
 	}
 	var linger time.Duration

@@ -127,8 +127,7 @@ func (i *Installation) prepareMachine(ctx context.Context) {
 		i.Env.Warn(err.Error() + ": install Redis 6.2 or later, or Valkey, before you start the broker")
 	}
 	if redisproc.HasFiles(c.Redis.DataDir) {
-		i.Env.Warn(c.Redis.DataDir + " has an installation's data, which the broker will use. Its users stay as they are, " +
-			"and an earlier release's data needs 'korvet upgrade' with the earlier settings first")
+		i.Env.Warn(c.Redis.DataDir + " has an installation's data, which the broker will use. Its users stay as they are")
 	}
 	i.warnIfTaken("broker.port", c.Broker.Host, c.Broker.Port)
 	i.warnIfTaken("http.port", c.HTTP.Host, c.HTTP.Port)

@@ -1,10 +1,5 @@
 package topicconfig
 
-import (
-	"maps"
-	"slices"
-)
-
 const (
 	// ValueFormatName is the setting that says how values become typed columns.
 	ValueFormatName = valueFormat
@@ -19,20 +14,4 @@ const (
 func (e *Effective) WantsAutoTable(hasRows bool) bool {
 	isNew := !hasRows && e.prefixChosen
 	return e.ColumnFormat().Auto && (e.autoChosen || isNew)
-}
-
-// checkAutoFormat refuses the settings that processes before storage format 8 or 9 do not know.
-func (s *Schema) checkAutoFormat(topic string, own map[string]string) error {
-	if err := s.Require(AutoTables); err != nil && own[valueFormat] == AutoFormat {
-		return s.refuse(topic, own, valueFormat, "%s", err)
-	}
-
-	types, _ := parseColumns(own[remoteColumns])
-	features := map[string]Feature{localTimestamp: LocalTimestamps, localSeconds: LocalEpochs, localMicros: LocalEpochs}
-	for _, field := range slices.Sorted(maps.Keys(types)) {
-		if err := s.Require(features[types[field]]); err != nil {
-			return s.refuse(topic, own, remoteColumns, "%s", err)
-		}
-	}
-	return nil
 }

@@ -28,8 +28,7 @@ func checkClusterBy(v string) string {
 	return ""
 }
 
-// checkClustering refuses clustering by a fixed column other than the key, for a compacted topic, and in a storage format
-// that older workers may use.
+// checkClustering refuses clustering by a fixed column other than the key, and for a compacted topic.
 func (s *Schema) checkClustering(topic string, own map[string]string) error {
 	if ClusterBy(own) == "" {
 		return nil
@@ -42,9 +41,6 @@ func (s *Schema) checkClustering(topic string, own map[string]string) error {
 	}
 	if s.compacted(topic, own) {
 		return s.refuse(topic, own, clusterBy, "A topic with %s=compact cannot be clustered", cleanupPolicy)
-	}
-	if err := s.Require(Clustering); err != nil {
-		return s.refuse(topic, own, clusterBy, "%s", err)
 	}
 	return nil
 }

@@ -12,9 +12,10 @@ import (
 const maxDeclaredColumns = 256
 
 var (
-	// format2Types are the types that every storage format has.
-	format2Types = []string{"boolean", "long", "double", "string", "json", "timestamp", "timestamp_s"}
-	columnTypes  = append(slices.Clone(format2Types), "timestamp_us", localTimestamp, localSeconds, localMicros, "date")
+	columnTypes = []string{
+		"boolean", "long", "double", "string", "json", "timestamp", "timestamp_s", "timestamp_us",
+		localTimestamp, localSeconds, localMicros, "date",
+	}
 
 	decimalType = regexp.MustCompile(`^(decimal(?:_bytes)?) *\( *(\d{1,2}) *, *(\d{1,2}) *\)$`)
 	openDecimal = regexp.MustCompile(`(?i): *decimal(_bytes)? *\( *\d+ *$`)
@@ -50,12 +51,7 @@ type ColumnFormat struct {
 // ColumnFormat returns what the topic's settings and the storage format allow now.
 func (e *Effective) ColumnFormat() ColumnFormat {
 	f := e.columnFormat
-	f.Flattened = f.Flattened && e.Allows(FlattenedEvents)
 	f.RawValues = f.RawValues && !f.Flattened
-	f.Auto = f.Auto && e.Allows(AutoTables)
-	if !e.Allows(SchemaColumns) { // a server default may ask for more
-		return ColumnFormat{RawValues: f.RawValues || f.ValueSchema || f.Debezium}
-	}
 	f.Paths = true
 	f.Leftovers = e.Allows(MisfitsColumn)
 	f.Defaults = e.Allows(SchemaDefaults)
@@ -82,7 +78,7 @@ func (e *Effective) Flattening(used Flattening) Flattening {
 	switch {
 	case e.ColumnFormat().Flattened:
 		return Flattening{On: true, DeleteMarkers: e.deleteMarkers}
-	case e.unwrapChosen && !e.columnFormat.Flattened:
+	case e.unwrapChosen:
 		return Flattening{}
 	}
 	return used
@@ -103,34 +99,12 @@ func (s *Schema) resolveColumns(e *Effective, topic string, own map[string]strin
 	e.schema = s
 }
 
-// checkFlattening refuses the settings while older processes, which would keep deleted rows, may run.
-func (s *Schema) checkFlattening(topic string, own map[string]string) error {
-	err := s.Require(FlattenedEvents)
-	_, hasMarkers := own[deleteMarkers]
-	switch {
-	case err != nil && own[valueUnwrap] == FlattenedUnwrap:
-		return s.refuse(topic, own, valueUnwrap, "%s", err)
-	case err != nil && hasMarkers:
-		return s.refuse(topic, own, deleteMarkers, "%s", err)
-	}
-	return nil
-}
-
-// checkColumnFormat refuses the settings that the storage format is too old for. Names with dots are not refused,
-// because earlier versions accepted them.
-func (s *Schema) checkColumnFormat(topic string, own map[string]string) error {
-	err := s.Require(SchemaColumns)
-	if err == nil {
-		return nil
-	}
-	for _, name := range []string{valueFormat, keyFormat, valueUnwrap} {
-		if own[name] == "schema" || own[name] == "debezium" {
-			return s.refuse(topic, own, name, "%s", err)
-		}
-	}
+// checkDeclaredTypes refuses the types that the storage format is too old for.
+func (s *Schema) checkDeclaredTypes(topic string, own map[string]string) error {
 	types, _ := parseColumns(own[remoteColumns])
 	for _, typ := range types {
-		if !slices.Contains(format2Types, typ) {
+		needsFeature := typ == localSeconds || typ == localMicros
+		if err := s.Require(LocalEpochs); err != nil && needsFeature {
 			return s.refuse(topic, own, remoteColumns, "%s", err)
 		}
 	}

@@ -18,28 +18,30 @@ func TestDeclaredColumnsAreParsed(t *testing.T) {
 	}
 }
 
-func TestNewColumnSettingsNeedFormat3(t *testing.T) {
+func TestColumnSettingsGiveTypedColumns(t *testing.T) {
 	s := schema(t, Options{RemoteStorage: true})
 	for name, value := range map[string]string{
 		valueFormat: "schema", keyFormat: "schema", valueUnwrap: "debezium", remoteColumns: "a:date",
 	} {
-		s.SetFormat(2)
-		if _, err := s.Create("t", map[string]string{remoteStorageEnable: "true", name: value}); err == nil ||
-			!strings.Contains(err.Error(), "korvet upgrade") {
-			t.Errorf("%s in format 2: %v", name, err)
-		}
-		s.SetFormat(3)
-		if own, err := s.Create("t", map[string]string{remoteStorageEnable: "true", name: value}); err != nil ||
-			!s.Effective("t", own).RemoteTypedColumns {
-			t.Errorf("%s in format 3: %v", name, err)
+		own, err := s.Create("t", map[string]string{remoteStorageEnable: "true", name: value})
+		if err != nil || !s.Effective("t", own).RemoteTypedColumns {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
-	s.SetFormat(2)
-	own, err := s.Create("t", map[string]string{remoteStorageEnable: "true", remoteColumns: "user.id:long"})
-	e := s.Effective("t", own)
-	before := e.ColumnFormat().Paths
-	if s.SetFormat(3); err != nil || before || !e.ColumnFormat().Paths {
-		t.Errorf("paths before the upgrade: %v, after: %+v (%v)", before, e.ColumnFormat(), err)
+}
+
+func TestLocalEpochsNeedFormat9(t *testing.T) {
+	s := schema(t, Options{RemoteStorage: true})
+	for _, c := range []struct {
+		format  int
+		typ     string
+		refused bool
+	}{{8, localTimestamp, false}, {8, localSeconds, true}, {8, localMicros, true}, {9, localSeconds, false}} {
+		s.SetFormat(c.format)
+		_, err := s.Create("t", typed(remoteColumns, "a:"+c.typ))
+		if (err != nil) != c.refused || err != nil && !strings.Contains(err.Error(), "korvet upgrade") {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }
 

@@ -10,18 +10,10 @@ func (s *Schema) compacted(topic string, own map[string]string) bool {
 	return compacts(s.value(topic, own, cleanupPolicy))
 }
 
-// canTier reports whether a topic is of a kind that this installation can tier.
-func (s *Schema) canTier(topic string, own map[string]string) bool {
-	return !Internal(topic) && (!s.compacted(topic, own) || s.Require(CompactedTier) == nil)
-}
-
 // checkCompactedTier checks a tiered topic that may be compacted.
 func (s *Schema) checkCompactedTier(topic string, own map[string]string) error {
 	if !s.compacted(topic, own) {
 		return nil
-	}
-	if err := s.Require(CompactedTier); err != nil {
-		return err
 	}
 	if s.flag(topic, own, remoteCopyDisable) {
 		return fmt.Errorf("%s=true cannot be combined with %s=compact, because a tiered topic is compacted by copying it",

@@ -2,30 +2,17 @@ package topicconfig
 
 import (
 	"maps"
-	"strings"
 	"testing"
 )
 
-func TestCompactedTopicsAreTieredFromFormat3(t *testing.T) {
+func TestAPatternTiersCompactedTopics(t *testing.T) {
 	s := schema(t, Options{
 		RemoteStorage: true, Patterns: []Pattern{{Name: "*", Configs: map[string]string{remoteStorageEnable: "true"}}},
 	})
 	compact := map[string]string{cleanupPolicy: "compact"}
-	both := map[string]string{cleanupPolicy: "compact", remoteStorageEnable: "true"}
-	s.SetFormat(2)
-	if _, err := s.Create("t", both); err == nil || !strings.Contains(err.Error(), "korvet upgrade") {
-		t.Errorf("created in format 2: %v", err)
-	}
-	if own, err := s.Create("t", compact); err != nil || own[remoteStorageEnable] != "" {
-		t.Errorf("a pattern in format 2 gives %v, %v", own, err)
-	}
-	if e := s.Effective("t", both); !e.CompactsInRedis() || e.Segmented { // as after a change of the default policy
-		t.Errorf("format 2: %+v", e)
-	}
-	s.SetFormat(3)
 	own, err := s.Create("t", compact)
 	if e := s.Effective("t", own); err != nil || !e.CompactsInTable() || !e.Segmented {
-		t.Errorf("format 3: %+v, %v", e, err)
+		t.Errorf("%+v, %v", e, err)
 	}
 }
 

@@ -50,7 +50,7 @@ type Effective struct {
 
 	RemoteStorage         bool // always false for a topic that cannot be tiered
 	Overflowed            bool // memory pressure has set RemoteStorage
-	MayOverflow           bool // memory pressure may do so, if the storage format allows Overflow
+	MayOverflow           bool // memory pressure may do so
 	RemoteCopyDisable     bool
 	RemoteDeleteOnDisable bool
 	// A sealed segment is copied once its newest record is RemoteCopyLagMs old or RemoteCopyLagBytes follow it. 0
@@ -129,7 +129,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 	if _, marked := own[storageDictionary]; !marked { // without this setting, values are stored uncompressed
 		e.StorageCompression = "none"
 	}
-	e.RemoteStorage = e.RemoteStorage && s.canTier(topic, own) // a default may have made it compacted later
+	e.RemoteStorage = e.RemoteStorage && !Internal(topic)
 	s.resolveOverflow(&e, topic, own, overflowed)
 	s.resolveColumns(&e, topic, own)
 	s.resolveSubjects(&e, topic, own)

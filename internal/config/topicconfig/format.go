@@ -10,31 +10,6 @@ type Feature struct {
 
 // The features that an existing installation gets with `korvet upgrade`.
 var (
-	Layouts          = Feature{"the batch and shared layouts", 2}
-	Transactions     = Feature{"transactions", 2}
-	CompactedTier    = Feature{"compacted topics in the remote tier", 3}
-	SchemaColumns    = Feature{"columns from schemas and nested paths", 3}
-	SchemaValidation = Feature{"topics with schema.validation", 3}
-	Overflow         = Feature{"overflowed topics", 3}
-	ShareGroups      = Feature{"share groups", 3}
-	Mirrors          = Feature{"mirror topics", 3}
-	SchemaRules      = Feature{"schemas with a ruleSet", 4}
-	Clustering       = Feature{"clustered tables", 5}
-	TableHistory     = Feature{"tables that outlive their log", 5}
-
-	UnprefixedRecords = Feature{"subjects for records without a schema id", 6}
-	Protection        = Feature{"protected topics", 6}
-	LargeBatches      = Feature{"batches above 16 MiB", 6}
-	FlattenedEvents   = Feature{"flattened change events", 6}
-	ExpectedColumns   = Feature{"columns before the first record", 6}
-
-	ColumnPrefixes = Feature{"column prefixes", 7}
-	DroppedValues  = Feature{"tables without raw values", 7}
-	StreamsGroups  = Feature{"streams groups", 7}
-
-	AutoTables      = Feature{"auto tables", 8}
-	LocalTimestamps = Feature{"columns declared as " + localTimestamp, 8}
-
 	// MisfitsColumn lets a typed table have the column _kafka_misfits, which keeps, by path and as JSON, the values that
 	// got no column.
 	MisfitsColumn = Feature{"tables with the column _kafka_misfits", 9}
@@ -61,3 +36,6 @@ func (s *Schema) Require(f Feature) error {
 	}
 	return nil
 }
+
+// Allows reports whether the installation's storage format has a feature now.
+func (e *Effective) Allows(f Feature) bool { return e.schema == nil || e.schema.Allows(f) }

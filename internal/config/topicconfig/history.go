@@ -43,10 +43,6 @@ func (s *Schema) checkHistory(topic string, own, old map[string]string) error {
 	}
 
 	refuse := func(format string, args ...any) error { return s.refuse(topic, own, TableRetention, format, args...) }
-	changed := own[TableRetention] != old[TableRetention]
-	if err := s.Require(TableHistory); err != nil && changed {
-		return refuse("%s", err)
-	}
 
 	policy, isOwn := own[cleanupPolicy]
 	if !isOwn && !WantsHistory(old) {
@@ -57,7 +53,7 @@ func (s *Schema) checkHistory(topic string, own, old map[string]string) error {
 	}
 
 	if !s.flag(topic, own, remoteStorageEnable) {
-		if changed {
+		if own[TableRetention] != old[TableRetention] {
 			return refuse("it needs %s=true", remoteStorageEnable)
 		}
 		return nil

@@ -60,10 +60,6 @@ func TestTableRetentionNeedsATableAndFormat5(t *testing.T) {
 	if own, err := s.Alter("t", forever, off); err != nil || s.Effective("t", own).KeepsHistory {
 		t.Errorf("turning the tier off gives %v, %v", own, err)
 	}
-	s.SetFormat(4)
-	if _, err := s.Create("t", forever); err == nil || !strings.Contains(err.Error(), "korvet upgrade") {
-		t.Errorf("created in format 4: %v", err)
-	}
 }
 
 func TestNoDefaultTakesHistoryAway(t *testing.T) {
@@ -114,18 +110,15 @@ func TestDroppingValuesIsRefusedWhereItWouldHaveNoEffect(t *testing.T) {
 		remoteStorageEnable: "true", TableRetention: "-1", valueFormat: "schema", HistoryValues: DropValues,
 	}
 	for _, c := range []struct {
-		format            int
 		name, value, want string
 	}{
-		{7, valueFormat, "json", ""},
-		{6, valueFormat, "json", "korvet upgrade"},
-		{7, valueFormat, "raw", "needs typed columns"},
-		{7, valueUnwrap, "debezium", "before and source"},
-		{7, ValueSubject, "orders", "later versions"},
-		{7, TableRetention, likeLog, "outlives its log"},
-		{7, cleanupPolicy, "compact", "compact"},
+		{valueFormat, "json", ""},
+		{valueFormat, "raw", "needs typed columns"},
+		{valueUnwrap, "debezium", "before and source"},
+		{ValueSubject, "orders", "later versions"},
+		{TableRetention, likeLog, "outlives its log"},
+		{cleanupPolicy, "compact", "compact"},
 	} {
-		s.SetFormat(c.format)
 		wanted := maps.Clone(valid)
 		wanted[c.name] = c.value
 
@@ -145,7 +138,6 @@ func TestDroppingValuesIsRefusedWhereItWouldHaveNoEffect(t *testing.T) {
 
 func TestAProtectedTopicCannotBeginToDropValues(t *testing.T) {
 	s := schema(t, Options{RemoteStorage: true})
-	s.SetFormat(7)
 	keeps := map[string]string{
 		remoteStorageEnable: "true", TableRetention: "-1", valueFormat: "json", DeletionProtection: "true",
 	}

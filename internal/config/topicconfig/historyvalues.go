@@ -11,7 +11,7 @@ const (
 
 // DropsValues reports whether the table's history loses the raw values that its columns hold. That is never inherited.
 func (e *Effective) DropsValues() bool {
-	return e.wantsDrop && e.KeepsHistory && e.whyValuesStay() == "" && e.Allows(DroppedValues)
+	return e.wantsDrop && e.KeepsHistory && e.whyValuesStay() == ""
 }
 
 // whyValuesStay says why no row of the topic could do without its value, or returns "".
@@ -35,9 +35,6 @@ func (s *Schema) checkHistoryValues(topic string, own, old map[string]string) er
 	}
 
 	refuse := func(format string, args ...any) error { return s.refuse(topic, own, HistoryValues, format, args...) }
-	if err := s.Require(DroppedValues); err != nil {
-		return refuse("%s", err)
-	}
 
 	before, after := s.Effective(topic, old), s.Effective(topic, own)
 	wasIdle := before.wantsDrop && !before.DropsValues()

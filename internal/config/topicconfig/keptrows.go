@@ -57,7 +57,7 @@ func (s *Schema) pinNewTable(topic string, own map[string]string) (follows bool)
 	}
 
 	chosen := s.isSet(topic, own, retentionMs) || s.number(topic, own, retentionBytes) >= 0
-	if chosen || !s.Effective(topic, own).RemoteTypedColumns || !s.Allows(TableHistory) {
+	if chosen || !s.Effective(topic, own).RemoteTypedColumns {
 		return false
 	}
 	own[TableRetention] = noLimit

@@ -11,7 +11,7 @@ func (s *Schema) layout(topic string, own map[string]string) (layout record.Layo
 	case layout == record.RecordLayout:
 	case Internal(topic):
 		return record.RecordLayout, "internal topics need the record layout"
-	case s.compacted(topic, own) && !(s.flag(topic, own, remoteStorageEnable) && s.canTier(topic, own)):
+	case s.compacted(topic, own) && !s.flag(topic, own, remoteStorageEnable):
 		return record.RecordLayout, "cleanup.policy=compact needs storage.layout=record or " +
 			"remote.storage.enable=true, because compaction in Redis removes single records"
 	case layout == record.BatchLayout:
@@ -38,9 +38,6 @@ func (s *Schema) checkLayout(topic string, own map[string]string) error {
 	if reason != "" {
 		return s.refuse(topic, own, storageLayout, "%s", reason)
 	}
-	if err := s.Require(Layouts); err != nil {
-		return s.refuse(topic, own, storageLayout, "%s", err)
-	}
 	return nil
 }
 
@@ -48,7 +45,7 @@ func (s *Schema) checkLayout(topic string, own map[string]string) error {
 // tier.
 func (s *Schema) enableTierIfShared(topic string, own map[string]string, requested string) {
 	_, named := own[remoteStorageEnable]
-	if !named && s.remote && s.canTier(topic, own) && requested == record.SharedLayout.String() {
+	if !named && s.remote && !Internal(topic) && requested == record.SharedLayout.String() {
 		own[remoteStorageEnable] = "true"
 	}
 }

@@ -8,24 +8,22 @@ import (
 func TestLayoutOfANewTopic(t *testing.T) {
 	for _, c := range []struct {
 		topic, server, given string
-		noRemote, format1    bool
+		noRemote             bool
 		want, refusal        string
 	}{
 		{server: "record", want: "record"},
 		{server: "record", topic: "logs.a", want: "batch"},
 		{server: "record", given: "storage.layout=batch storage.compression.type=zstd", want: "batch"},
 		{server: "record", given: "storage.layout=shared", want: "shared"},
-		{server: "batch", given: "storage.layout=record", format1: true, want: "record"},
+		{server: "batch", given: "storage.layout=record", want: "record"},
 		{server: "shared", want: "shared"},
 		{server: "shared", given: "cleanup.policy=compact", want: "shared"},
-		{server: "shared", given: "cleanup.policy=compact", format1: true, want: "record"},
 		{server: "shared", given: "cleanup.policy=compact remote.storage.enable=false", want: "record"},
 		{server: "batch", given: "cleanup.policy=compact", want: "record"},
 		{server: "batch", given: "cleanup.policy=compact remote.storage.enable=true", want: "batch"},
 		{server: "shared", topic: "__remote_log_metadata", want: "record"},
 		{server: "shared", given: "remote.storage.enable=false", want: "batch"},
 		{server: "record", given: "storage.layout=rows", refusal: "record, batch, shared"},
-		{server: "record", given: "storage.layout=batch", format1: true, refusal: "korvet upgrade"},
 		{server: "record", given: "storage.layout=batch cleanup.policy=delete,compact",
 			refusal: "cleanup.policy=compact"},
 		{server: "record", given: "storage.layout=shared cleanup.policy=compact", want: "shared"},
@@ -39,9 +37,6 @@ func TestLayoutOfANewTopic(t *testing.T) {
 			RemoteStorage: !c.noRemote, Defaults: map[string]string{storageLayout: c.server},
 			Patterns: []Pattern{{Name: "logs.*", Configs: map[string]string{storageLayout: "batch"}}},
 		})
-		if c.format1 {
-			s.SetFormat(1)
-		}
 		given := map[string]string{}
 		for pair := range strings.FieldsSeq(c.given) {
 			name, value, _ := strings.Cut(pair, "=")

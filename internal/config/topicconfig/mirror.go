@@ -32,14 +32,6 @@ func FollowsSource(own map[string]string) bool {
 	return Mirror(own) && !OwnRetention(SplitList(own[MirrorOverrides]))
 }
 
-// checkNewMirror refuses a mirror while older brokers, which would let producers write to it, may still run.
-func (s *Schema) checkNewMirror(topic string, own map[string]string) error {
-	if err := s.Require(Mirrors); err != nil && Mirror(own) {
-		return s.refuse(topic, own, MirrorEnable, "%s", err)
-	}
-	return nil
-}
-
 // checkMirrorChange keeps an ordinary topic from becoming a mirror, in which offsets can be chosen.
 func (s *Schema) checkMirrorChange(topic string, own, old map[string]string) error {
 	if Mirror(own) && !Mirror(old) {

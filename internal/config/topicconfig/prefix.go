@@ -26,7 +26,7 @@ func CheckColumnPrefix(prefix string) string {
 // ColumnPrefix returns the prefix of the fixed columns. If the topic has not chosen one, its table keeps the names that
 // it has, because Redis may have forgotten the setting.
 func (e *Effective) ColumnPrefix() (prefix string, chosen bool) {
-	return e.columnPrefix, e.prefixChosen && e.Allows(ColumnPrefixes)
+	return e.columnPrefix, e.prefixChosen
 }
 
 // defaultColumnPrefix stores the server's prefix for a topic that becomes tiered. A change of that default thus renames
@@ -42,13 +42,4 @@ func (s *Schema) defaultColumnPrefix(topic string, own, old map[string]string) {
 	case becomesTiered && prefix != "":
 		own[ColumnPrefixName] = prefix
 	}
-}
-
-// checkPrefixFormat refuses the setting while older processes may run, which would write two columns of one name.
-func (s *Schema) checkPrefixFormat(topic string, own map[string]string) error {
-	_, named := own[ColumnPrefixName]
-	if err := s.Require(ColumnPrefixes); err != nil && named {
-		return s.refuse(topic, own, ColumnPrefixName, "%s", err)
-	}
-	return nil
 }

@@ -8,20 +8,17 @@ import (
 func TestAColumnPrefixIsChecked(t *testing.T) {
 	s := schema(t, Options{RemoteStorage: true})
 	for _, c := range []struct {
-		format                int
 		prefix, cluster, want string
 	}{
-		{7, "_kafka_", "", ""},
-		{7, "", "", ""},
-		{7, "k_", "timestamp", ""},
-		{7, "k_", "k_timestamp", "key or a typed column"},
-		{6, "_kafka_", "", "korvet upgrade"},
-		{7, "_", "", "_partition"},
-		{7, "Kafka", "", "lower-case"},
-		{7, "a.b", "", "lower-case"},
-		{7, "1", "", "begin with a digit"},
+		{"_kafka_", "", ""},
+		{"", "", ""},
+		{"k_", "timestamp", ""},
+		{"k_", "k_timestamp", "key or a typed column"},
+		{"_", "", "_partition"},
+		{"Kafka", "", "lower-case"},
+		{"a.b", "", "lower-case"},
+		{"1", "", "begin with a digit"},
 	} {
-		s.SetFormat(c.format)
 		_, err := s.Create("t", typed(valueFormat, "json", ColumnPrefixName, c.prefix, clusterBy, c.cluster))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %v", c, err)

@@ -21,9 +21,6 @@ func Protected(own map[string]string) bool { return own[DeletionProtection] == "
 // nil for a new topic.
 func (s *Schema) checkProtection(topic string, own, old map[string]string) error {
 	if !Protected(old) {
-		if err := s.Require(Protection); err != nil && Protected(own) {
-			return s.refuse(topic, own, DeletionProtection, "%s", err)
-		}
 		return nil
 	}
 

@@ -41,13 +41,3 @@ func TestAProtectedTopicRefusesChangesThatDeleteItsTable(t *testing.T) {
 		}
 	}
 }
-
-func TestProtectionNeedsFormat6(t *testing.T) {
-	s := schema(t, Options{})
-	s.SetFormat(5)
-
-	_, err := s.Create("t", map[string]string{DeletionProtection: "true"})
-	if !strings.Contains(fmt.Sprint(err), "korvet upgrade") {
-		t.Errorf("error %v, want advice to upgrade", err)
-	}
-}

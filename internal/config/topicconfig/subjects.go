@@ -47,21 +47,12 @@ func SubjectsIn(value func(name string) string) Subjects {
 	}
 }
 
-// Subjects returns the subjects that the topic names, if the storage format allows that.
-func (e *Effective) Subjects() Subjects {
-	if !e.Allows(UnprefixedRecords) {
-		return Subjects{}
-	}
-	return e.subjects
-}
+// Subjects returns the subjects that the topic names.
+func (e *Effective) Subjects() Subjects { return e.subjects }
 
 // TableSubjects returns the subjects for a table that has used others so far. The table takes a subject only for a part
 // that it decodes. It keeps one until the setting is explicitly empty, because Redis may have forgotten the setting.
 func (e *Effective) TableSubjects(used Subjects) Subjects {
-	if !e.Allows(UnprefixedRecords) { // This process has yet to learn of the upgrade.
-		return used
-	}
-
 	format := e.ColumnFormat()
 	decodesKeys := format.KeySchema || used.Key.Name != ""
 	decodesValues := format.ValueSchema || format.Debezium || format.Flattened || used.Value.Name != ""
@@ -75,25 +66,17 @@ func (e *Effective) TableSubjects(used Subjects) Subjects {
 	return used
 }
 
-// Allows reports whether the installation's storage format has a feature now.
-func (e *Effective) Allows(f Feature) bool { return e.schema == nil || e.schema.Allows(f) }
-
 func (s *Schema) resolveSubjects(e *Effective, topic string, own map[string]string) {
 	e.subjects = SubjectsIn(func(name string) string { return s.value(topic, own, name) })
 	e.keySubjectChosen = s.isSet(topic, own, KeySubject)
 	e.valueSubjectChosen = s.isSet(topic, own, ValueSubject)
 }
 
-// checkSubjects refuses the settings while older processes may run, and those that would have no effect.
+// checkSubjects refuses the settings that would have no effect.
 func (s *Schema) checkSubjects(topic string, own map[string]string) error {
-	tooOld := s.Require(UnprefixedRecords)
 	for _, names := range [][]string{{KeySubject, KeyMessage, KeyVersions}, {ValueSubject, ValueMessage, ValueVersions}} {
 		for _, name := range names {
-			value, set := own[name]
-			if set && tooOld != nil {
-				return s.refuse(topic, own, name, "%s", tooOld)
-			}
-			if value != "" && s.value(topic, own, names[0]) == "" {
+			if own[name] != "" && s.value(topic, own, names[0]) == "" {
 				return s.refuse(topic, own, name, "it needs %s", names[0])
 			}
 		}

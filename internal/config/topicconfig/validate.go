@@ -14,9 +14,6 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	if len(problems) > 0 {
 		return nil, problems[0]
 	}
-	if err := s.checkNewMirror(topic, own); err != nil {
-		return nil, err
-	}
 	if _, named := own[storageCompression]; !named {
 		own[storageCompression] = s.inherited(topic, s.byName[storageCompression])[0].Value
 	}
@@ -52,7 +49,7 @@ func (s *Schema) defaultTargetLag(topic string, own, old map[string]string) {
 
 // wantsRemote reports whether a pattern enables the remote tier for a new topic, and the topic can be tiered.
 func (s *Schema) wantsRemote(topic string, own map[string]string) bool {
-	return s.inherited(topic, s.byName[remoteStorageEnable])[0].Value == "true" && s.canTier(topic, own)
+	return s.inherited(topic, s.byName[remoteStorageEnable])[0].Value == "true" && !Internal(topic)
 }
 
 // Alter validates a change of a topic's overrides from old to wanted, and returns the overrides to store. wanted is the
@@ -124,25 +121,13 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 	if err := checkOmitted(own, old); err != nil {
 		return err
 	}
-	if err := s.checkAutoFormat(topic, own); err != nil {
-		return err
-	}
-	if err := s.checkPrefixFormat(topic, own); err != nil {
-		return err
-	}
-	if err := s.checkColumnFormat(topic, own); err != nil {
-		return err
-	}
-	if err := s.checkFlattening(topic, own); err != nil {
+	if err := s.checkDeclaredTypes(topic, own); err != nil {
 		return err
 	}
 	if err := s.checkSubjects(topic, own); err != nil {
 		return err
 	}
 	if err := s.checkClustering(topic, own); err != nil {
-		return err
-	}
-	if err := s.checkValidation(topic, own); err != nil {
 		return err
 	}
 	if err := s.checkLayout(topic, own); err != nil {

@@ -14,12 +14,3 @@ const (
 	ValidateBoth       Validation = "both"
 	ValidateRegistered Validation = "registered" // the parts whose subject has a version
 )
-
-// checkValidation refuses the setting while older brokers, which would ignore it, may still run.
-func (s *Schema) checkValidation(topic string, own map[string]string) error {
-	mode, set := own[SchemaValidationName]
-	if err := s.Require(SchemaValidation); err != nil && set && Validation(mode) != ValidateNone {
-		return s.refuse(topic, own, SchemaValidationName, "%s", err)
-	}
-	return nil
-}

@@ -119,16 +119,9 @@ func TestProduceErrors(t *testing.T) {
 	}
 }
 
-func TestOldFormatRefusesTransactionalBatchesButNotPlainOnesWithATransactionalID(t *testing.T) {
-	b := newBroker(t, nil).onOldFormat()
-	req := produceOf("t", changed(valuesOf("a"), 21, 0, 0x10))
-	req.TransactionID = kmsg.StringPtr("tx")
-	p := do[*kmsg.ProduceResponse](b, req, 9).Topics[0].Partitions[0]
-	if codeName(p.ErrorCode) != "TRANSACTIONAL_ID_AUTHORIZATION_FAILED" ||
-		!strings.Contains(deref(p.ErrorMessage), "korvet upgrade") {
-		t.Errorf("transactional batch: %+v", p)
-	}
-	req = produceOf("t", valuesOf("a"))
+func TestAPlainBatchMayComeWithATransactionalID(t *testing.T) {
+	b := newBroker(t, nil)
+	req := produceOf("t", valuesOf("a"))
 	req.TransactionID = kmsg.StringPtr("tx")
 	if p := do[*kmsg.ProduceResponse](b, req, 9).Topics[0].Partitions[0]; p.ErrorCode != 0 {
 		t.Errorf("plain batch: %+v", p)

@@ -6,6 +6,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // The first Produce versions that support TRANSACTION_ABORTABLE, and that implicitly add their partitions to the
@@ -43,7 +44,7 @@ func (p *produceCall) checkTransaction() (*txn.Producer, error) {
 	case len(p.transactionalID) == 0:
 		return nil, refuse(kerr.TransactionalIDAuthorizationFailed, "a transactional batch needs a transactional id")
 	}
-	return producer, p.handler.txns.admitTransaction(p.call, string(p.transactionalID))
+	return producer, p.call.authorize(acl.TransactionalID, string(p.transactionalID))
 }
 
 // enlist finds the transaction of each transactional batch. It makes one call to the coordinator for all partitions on

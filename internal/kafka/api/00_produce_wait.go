@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
@@ -59,11 +58,8 @@ func (p *produceCall) noteTopic(name string) {
 }
 
 // leavesRedis reports whether memory pressure moves a topic's records to the remote tier.
-func (h *produceHandler) leavesRedis(v *topicView) bool {
-	if v.RemoteStorage && !v.RemoteCopyDisable {
-		return true
-	}
-	return v.MayOverflow && h.schema.Allows(topicconfig.Overflow)
+func (v *topicView) leavesRedis() bool {
+	return v.MayOverflow || (v.RemoteStorage && !v.RemoteCopyDisable)
 }
 
 // reserve waits for the Redis memory that a batch needs. It returns a retriable error if there is none in time, or if
@@ -78,7 +74,7 @@ func (p *produceCall) reserve(part *producePartition, b *batch.Batch) (err error
 		transaction = pressure.Transaction{Producer: b.ProducerID, Serial: part.txnSerial}
 	}
 	part.memory, err = p.handler.tier.Admit(req.Conn.Draining, pressure.Write{
-		Topic: v.Name, Partition: part.index, Cost: v.redisCost(b), Tiered: p.handler.leavesRedis(v),
+		Topic: v.Name, Partition: part.index, Cost: v.redisCost(b), Tiered: v.leavesRedis(),
 		Transaction: transaction,
 		Request: pressure.Request{
 			Bytes: len(req.Body) + part.inflated, Sent: p.began.Add(-req.Waited), Began: p.began, Timeout: p.timeout(),

@@ -56,7 +56,7 @@ func (h *groupHandler) fillCoordinator(
 			return err
 		}
 	case transactionKey:
-		if err := h.txns.admitTransaction(c, key); err != nil {
+		if err := c.authorize(acl.TransactionalID, key); err != nil {
 			return err
 		}
 		lookup = h.txns.Coordinator.Coordinator

@@ -58,7 +58,7 @@ func ProducerID(now time.Time, random uint32) int64 {
 func (h *transactionHandler) authorizeProducer(c *call, transactionalID *string) error {
 	switch {
 	case transactionalID != nil:
-		return h.txns.admitTransaction(c, *transactionalID)
+		return c.authorize(acl.TransactionalID, *transactionalID)
 	case c.access.AllowsAny(c.route.needs.on(acl.Topic), acl.Topic):
 		return nil
 	}

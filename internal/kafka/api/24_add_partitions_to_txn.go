@@ -44,7 +44,7 @@ func (h *transactionHandler) addClientPartitions(
 	for _, t := range req.Topics {
 		x.Topics = append(x.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic(t))
 	}
-	for _, t := range h.addTxnPartitions(c, &x, h.txns.admitTransaction(c, req.TransactionalID)) {
+	for _, t := range h.addTxnPartitions(c, &x, c.authorize(acl.TransactionalID, req.TransactionalID)) {
 		topic := kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			topic.Partitions = append(topic.Partitions, kmsg.AddPartitionsToTxnResponseTopicPartition(p))

@@ -12,7 +12,7 @@ import (
 // AddOffsetsToTxn (key 25), versions 0 to 4. v2 has PRODUCER_FENCED.
 
 func (h *transactionHandler) addOffsetsToTxn(c *call, req *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
-	err := h.txns.admitTxnGroup(c, req.TransactionalID, req.Group)
+	err := admitTxnGroup(c, req.TransactionalID, req.Group)
 	if err == nil {
 		_, err = h.txns.Coordinator.Add(c.ctx, txncoord.AddRequest{
 			ID: txn.Name(req.TransactionalID), Producer: txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch},

@@ -31,7 +31,7 @@ func (h *transactionHandler) writeTxnMarkers(c *call, req *kmsg.WriteTxnMarkersR
 			return err
 		case m.ProducerID < 0 || m.ProducerEpoch < 0:
 			return kerr.InvalidRequest
-		case view.Internal() || view.Mirror || h.txns.CheckFormat() != nil: // it cannot have a transaction
+		case view.Internal() || view.Mirror: // it cannot have a transaction
 			return kerr.InvalidTxnState
 		}
 		return h.writeMarker(ctx, view, p, partition.Marker{

@@ -25,7 +25,7 @@ func (h *offsetHandler) txnOffsetCommit(c *call, req *kmsg.TxnOffsetCommitReques
 		handler: h, call: c, operation: "txn_offset_commit", byID: c.version() >= 6, leaderEpochs: c.version() >= 2,
 		retentionMs: -1,
 	}
-	o.denied = h.txns.admitTxnGroup(c, req.TransactionalID, req.Group)
+	o.denied = admitTxnGroup(c, req.TransactionalID, req.Group)
 	results := make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
 	for i, t := range req.Topics {
 		plain := kmsg.OffsetCommitRequestTopic{Topic: t.Topic, TopicID: t.TopicID}

@@ -24,7 +24,7 @@ func (h *shareGroupHandler) shareGroupHeartbeat(
 	err := checkShareMember(c, &req.GroupID, &req.MemberID)
 	if err == nil {
 		err = cmp.Or(c.authorizeTopics(req.SubscribedTopicNames), checkShareHeartbeat(req),
-			checkMemberSize(size, h.maxMemberMetadataBytes), h.shares.checkFormat())
+			checkMemberSize(size, h.maxMemberMetadataBytes))
 	}
 	if err != nil {
 		done(group.HeartbeatResponse{Err: err})

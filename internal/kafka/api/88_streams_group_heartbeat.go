@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/streams"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -48,10 +47,6 @@ func (h *streamsHandler) streamsHeartbeatRequest(
 ) (heartbeat group.HeartbeatRequest, err error) {
 	if err := c.authorize(acl.Group, req.Group); err != nil {
 		return heartbeat, err
-	}
-	// For UNSUPPORTED_VERSION, Kafka Streams would show its own message instead of the remedy.
-	if err := h.schema.Require(topicconfig.StreamsGroups); err != nil {
-		return heartbeat, refuse(kerr.InvalidRequest, "%v", err)
 	}
 	if err := cmp.Or(checkStreamsHeartbeat(req), checkMemberSize(len(c.req.Body), h.maxMemberMetadataBytes)); err != nil {
 		return heartbeat, err

@@ -1,8 +1,6 @@
 package api
 
 import (
-	"cmp"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,7 +16,7 @@ func (h *shareGroupHandler) alterShareGroupOffsets(c *call, req *kmsg.AlterShare
 	resp := kmsg.NewPtrAlterShareGroupOffsetsResponse()
 	err := c.authorizeMember(req.GroupID)
 	if err == nil {
-		err = cmp.Or(checkGroupResource(req.GroupID), h.shares.checkFormat())
+		err = checkGroupResource(req.GroupID)
 	}
 	if err == nil {
 		resp.Topics, err = h.resetShareOffsets(c, req)

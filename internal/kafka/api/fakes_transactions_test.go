@@ -14,7 +14,7 @@ type failingTransactions struct{ err error }
 
 func transactionsFailing(err error) Transactions {
 	f := failingTransactions{err}
-	return Transactions{Coordinator: f, Logs: f, Offsets: f, CheckFormat: func() error { return nil }}
+	return Transactions{Coordinator: f, Logs: f, Offsets: f}
 }
 
 func (failingTransactions) Coordinator(string) (int32, error) { return 1, nil }

@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/kafka/batchlimit"
 	"github.com/korvet-io/korvet/internal/kafka/retryorder"
 )
@@ -15,7 +14,6 @@ type produceHandler struct {
 	tier      Tier
 	txns      Transactions
 	validator Validator
-	schema    *topicconfig.Schema
 	now       func() time.Time
 	metrics   Metrics
 
@@ -43,7 +41,6 @@ func newProduceHandler(d *Deps, s *Settings, shared *collaborators) *produceHand
 		tier:      d.Tier,
 		txns:      d.Txns,
 		validator: d.Validator,
-		schema:    d.Schema,
 		now:       d.Now,
 		metrics:   d.Metrics,
 

@@ -1,16 +1,12 @@
 package api
 
-import (
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
-	"github.com/korvet-io/korvet/internal/security/acl"
-)
+import "github.com/korvet-io/korvet/internal/security/acl"
 
 // streamsHandler serves the groups of Kafka Streams applications (KIP-1071).
 type streamsHandler struct {
 	groups     Groups
 	groupAdmin GroupAdmin
 	tier       Tier
-	schema     *topicconfig.Schema
 
 	editor   *topicEditor
 	failures *failureReporter
@@ -23,7 +19,6 @@ func newStreamsHandler(d *Deps, s *Settings, shared *collaborators) *streamsHand
 		groups:     d.Groups,
 		groupAdmin: d.GroupAdmin,
 		tier:       d.Tier,
-		schema:     d.Schema,
 
 		editor:   shared.editor,
 		failures: shared.failures,

@@ -61,7 +61,7 @@ type collaborators struct {
 }
 
 func newCollaborators(d *Deps, s *Settings) *collaborators {
-	limits := &batchlimit.Policy{Settings: s.Batches, Schema: d.Schema, Redis: d.Primaries}
+	limits := &batchlimit.Policy{Settings: s.Batches, Redis: d.Primaries}
 	return &collaborators{
 		lookup: &topicLookup{topics: d.Topics, schema: d.Schema},
 		editor: &topicEditor{

@@ -12,6 +12,4 @@ type ShareGroups struct {
 	Heartbeat func(name string, req group.HeartbeatRequest, done func(group.HeartbeatResponse))
 	Dispatch  *dispatch.Manager
 	Offsets   *offsets.Admin
-	// CheckFormat returns why the installation cannot store share groups, or nil. The text is meant for clients.
-	CheckFormat func() error
 }

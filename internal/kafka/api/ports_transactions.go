@@ -14,8 +14,6 @@ type Transactions struct {
 	Coordinator TxnCoordinator
 	Logs        TxnLogs
 	Offsets     TxnOffsets
-	// CheckFormat returns why the installation cannot store transactions, or nil. The text is meant for clients.
-	CheckFormat func() error
 }
 
 // TxnCoordinator returns the error kinds of package txn. Its changes are durable when a method returns.

@@ -37,14 +37,6 @@ func shareRoutes(h *handlers, d *requestDecoder) []route {
 	}
 }
 
-// checkFormat refuses a request that could create a share group while the installation's format has none.
-func (s *ShareGroups) checkFormat() error {
-	if err := s.CheckFormat(); err != nil {
-		return refuse(kerr.UnsupportedVersion, "%v", err)
-	}
-	return nil
-}
-
 // maxShareMemberID is the length of a UUID's longest text form.
 const maxShareMemberID = 36
 

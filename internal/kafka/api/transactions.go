@@ -5,30 +5,10 @@ import (
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
-
-// admitTransaction checks that the caller may use a transactional id, and that the installation can store transactions.
-func (t *Transactions) admitTransaction(c *call, id string) error {
-	if err := c.authorize(acl.TransactionalID, id); err != nil {
-		return err
-	}
-	err := t.CheckFormat()
-	if err == nil {
-		return nil
-	}
-	// Clients give up after an authorization error, but Java drops its message. Java also gives up after
-	// UNSUPPORTED_FOR_MESSAGE_FORMAT, and shows the message. librdkafka would retry that code, but sends older
-	// versions.
-	code := kerr.TransactionalIDAuthorizationFailed
-	if c.req.Key == int16(kmsg.FindCoordinator) && c.version() >= 3 {
-		code = kerr.UnsupportedForMessageFormat
-	}
-	return refuse(code, "%v", err)
-}
 
 // txnErrorCode counts an error of a request to the transaction coordinator and returns its code. fencedFrom is the
 // request's first version that has PRODUCER_FENCED (KIP-588).
@@ -58,8 +38,8 @@ func enlistError(err error, retry *kerr.Error, abortable bool) error {
 }
 
 // admitTxnGroup checks that the caller may commit a group's offsets in a transaction.
-func (t *Transactions) admitTxnGroup(c *call, transactionalID, name string) error {
-	if err := t.admitTransaction(c, transactionalID); err != nil {
+func admitTxnGroup(c *call, transactionalID, name string) error {
+	if err := c.authorize(acl.TransactionalID, transactionalID); err != nil {
 		return err
 	}
 	if len(name) > math.MaxInt16 { // the limit of Kafka's strings

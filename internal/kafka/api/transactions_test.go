@@ -1,34 +1,12 @@
 package api
 
 import (
-	"errors"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
-	"github.com/korvet-io/korvet/internal/util/pointer"
 )
-
-// onOldFormat makes the broker one whose installation has not been upgraded.
-func (b *broker) onOldFormat() *broker {
-	b.deps.Txns.CheckFormat = func() error { return errors.New("run korvet upgrade") }
-	b.rebuild()
-	return b
-}
-
-func TestFindCoordinatorNamesTheUpgradeInAnErrorThatClientsShow(t *testing.T) {
-	b := newBroker(t, nil).onOldFormat()
-	for version, want := range map[int16]string{2: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
-		3: "UNSUPPORTED_FOR_MESSAGE_FORMAT"} {
-		got := do[*kmsg.FindCoordinatorResponse](b,
-			&kmsg.FindCoordinatorRequest{CoordinatorKey: "x", CoordinatorType: transactionKey}, version)
-		if codeName(got.ErrorCode) != want || !strings.Contains(pointer.OrZero(got.ErrorMessage), "korvet upgrade") {
-			t.Errorf("version %d: %+v", version, got)
-		}
-	}
-}
 
 func TestUnreachableTransactionCoordinatorIsNeverAnAbort(t *testing.T) {
 	for cause, want := range map[error]string{

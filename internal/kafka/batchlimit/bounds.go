@@ -45,13 +45,7 @@ func (p *Policy) brokerBounds() []bound {
 		return []bound{{p.Base.MaxDecompressed, raiseBase}}
 	}
 
-	all := []bound{
-		{p.withinBudget(), fmt.Sprintf("raise korvet.memory-budget to %d times the size", budgetPart)},
-	}
-	if !p.Schema.Allows(topicconfig.LargeBatches) { // An older process would take a large value for a corrupt one.
-		all = append(all, bound{p.Base.MaxDecompressed, "update all brokers and workers, and run `korvet upgrade`"})
-	}
-	return all
+	return []bound{{p.withinBudget(), fmt.Sprintf("raise korvet.memory-budget to %d times the size", budgetPart)}}
 }
 
 // redisBounds returns the least of each limit over all primaries, because a topic can get a partition on any of them.

@@ -78,8 +78,7 @@ func (s Settings) ForRequest(maxMessageBytes int) int {
 // Policy applies Settings to topics. It keeps no state, and is safe for concurrent use.
 type Policy struct {
 	Settings
-	Schema *topicconfig.Schema // knows the storage format
-	Redis  Primaries           // nil if Redis has no limits
+	Redis Primaries // nil if Redis has no limits
 }
 
 // ForBatch returns the limits for a batch of sentBytes that exceeds the base limits, and what to change if it exceeds

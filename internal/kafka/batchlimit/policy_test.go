@@ -26,7 +26,7 @@ func defaults(maxMessageBytes int32) (*Policy, *topicconfig.Effective) {
 	schema, _ := topicconfig.New(topicconfig.Options{})
 	topic := schema.Effective("t", nil)
 	topic.MaxMessageBytes = maxMessageBytes
-	return &Policy{Settings: NewSettings(config.Defaults()), Schema: schema}, &topic
+	return &Policy{Settings: NewSettings(config.Defaults())}, &topic
 }
 
 func TestTheTightestBoundLimitsABatchAndIsNamed(t *testing.T) {
@@ -35,7 +35,6 @@ func TestTheTightestBoundLimitsABatchAndIsNamed(t *testing.T) {
 		wantMiB int
 	}{
 		"max-batch-decompressed-bytes": {func(p *Policy) { p.Explicit.BatchBytes = true }, 16},
-		"korvet upgrade":               {func(p *Policy) { p.Schema.SetFormat(5) }, 16},
 		"korvet.memory-budget":         {func(p *Policy) { p.MemoryBudget = 250 * mib }, 25},
 		"maxmemory":                    {func(p *Policy) { p.Redis = oneLimitedShard{Memory: 100 * mib} }, 20},
 		"proto-max-bulk-len":           {func(p *Policy) { p.Redis = oneLimitedShard{Value: 25 * mib} }, 20},

@@ -45,12 +45,6 @@ func (v *View) checkContractRoom(c schema.Contract) error {
 		return Errorf(NotPermitted, "The registry has reached its limit of %d MB of metadata and rules.",
 			maxAllContractBytes>>20)
 	}
-	if c.RuleSet == nil {
-		return nil
-	}
-	if err := v.registry.opt.AllowRules(); err != nil {
-		return Errorf(NotPermitted, "The ruleSet cannot be stored yet: %v.", err)
-	}
 	return nil
 }
 

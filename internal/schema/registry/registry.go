@@ -37,10 +37,6 @@ type Registry struct {
 type Options struct {
 	// DefaultLevel, such as BACKWARD, applies until another compatibility level is set.
 	DefaultLevel string
-	// AllowRules returns an error while a process may start that would serve a schema without its ruleSet.
-	AllowRules func() error
-	// AllowTwins reports whether all running brokers know that a twin belongs to a subject.
-	AllowTwins func() bool
 	// TopicsNaming returns the topics that name a subject for records without a schema id. It may be nil.
 	TopicsNaming func(ctx context.Context, subject string) ([]NamingTopic, error)
 	// Added is called after a subject has got a version, before the response. It may be nil.

@@ -49,7 +49,7 @@ func (r *rig) restart() {
 		Namespace: "korvet", Timeout: time.Minute, Archive: r.archive, Log: discard,
 	})
 	r.Registry = New(store, Options{
-		DefaultLevel: levelBackward, AllowRules: func() error { return nil }, AllowTwins: func() bool { return true },
+		DefaultLevel: levelBackward,
 	})
 }
 

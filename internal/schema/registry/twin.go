@@ -31,7 +31,7 @@ func (v *View) entryFor(ctx context.Context, version schemastore.Version, c *can
 	}
 	// During an import, a new id could be one that is still to come.
 	importing := v.effectiveMode(version.Subject) == modeImport || v.effectiveMode(schemastore.Global) == modeImport
-	if importing || !v.registry.opt.AllowTwins() {
+	if importing {
 		return own, nil
 	}
 	return nil, nil

@@ -41,11 +41,9 @@ type Memory interface {
 // Watcher decides which topics overflow. Any number of processes may run one: they choose alike, and a topic's version
 // lets only one of them change it.
 type Watcher struct {
-	HighWater int // percent of maxmemory; 0 means never
-	Topics    Topics
-	Memory    Memory
-	// Allowed fails while the installation's storage format has no overflow.
-	Allowed    func() error
+	HighWater  int // percent of maxmemory; 0 means never
+	Topics     Topics
+	Memory     Memory
 	Overflowed func(topic string) // reports a topic
 	Log        *slog.Logger       // must limit repeats: a failure is logged at every check
 
@@ -96,14 +94,11 @@ func (w *Watcher) check(ctx context.Context, u pressure.Usage) error {
 		w.last = map[string]check{}
 	}
 	now := check{at: time.Now(), used: u.Used}
-	if len(chosen) > 0 {
-		err = w.Allowed()
-	}
-	now.short = len(chosen) > 0 && err == nil
+	now.short = len(chosen) > 0
 	w.last[u.Shard] = now
 	confirmed := certain || last.short
 	if !now.short || !confirmed {
-		return err
+		return nil
 	}
 	delete(w.last, u.Shard) // the next check starts afresh
 	return w.tier(ctx, chosen, snapshot)

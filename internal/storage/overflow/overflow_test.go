@@ -2,7 +2,6 @@ package overflow
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -19,7 +18,6 @@ type cluster struct {
 	snapshot     pressure.Snapshot
 	measurements int
 	altered      []string
-	refusal      error
 }
 
 func newCluster(other int64, sizes string) *cluster {
@@ -56,7 +54,7 @@ func (c *cluster) Measure(context.Context, string) (*pressure.Snapshot, error) {
 
 func (c *cluster) watcher() *Watcher {
 	return &Watcher{
-		HighWater: 60, Topics: c, Memory: c, Allowed: func() error { return c.refusal }, Overflowed: func(string) {},
+		HighWater: 60, Topics: c, Memory: c, Overflowed: func(string) {},
 		Log: slog.New(slog.DiscardHandler),
 	}
 }
@@ -97,17 +95,5 @@ func TestTopicsMakeRoomForATransactionThatFillsRedis(t *testing.T) {
 	}
 	if got := strings.Join(cluster.altered, " "); got != "m360" {
 		t.Errorf("%q overflowed", got)
-	}
-}
-
-func TestAnOldFormatIsReportedAndNotMeasuredAgain(t *testing.T) {
-	c := newCluster(0, "m700")
-	c.refusal = errors.New("old format")
-	w := c.watcher()
-	if err := w.check(t.Context(), c.snapshot.Usage); !errors.Is(err, c.refusal) {
-		t.Errorf("got %v", err)
-	}
-	if err := w.check(t.Context(), c.snapshot.Usage); err != nil || c.measurements != 1 || len(c.altered) > 0 {
-		t.Errorf("%d measurements, %v overflowed, error %v", c.measurements, c.altered, err)
 	}
 }

@@ -3,7 +3,6 @@ package schemaapi
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,8 +34,7 @@ type server struct {
 	t   *testing.T
 	url string
 	*sr.Client
-	store     *schemastore.Store
-	oldFormat *atomic.Bool
+	store *schemastore.Store
 }
 
 func start(t *testing.T) server {
@@ -50,20 +47,14 @@ func startOn(t *testing.T, redis *redistest.Server) server {
 	client := must(redisconn.NewClient(redisconn.Options{Network: "tcp", Address: redis.Addr(), DialTimeout: time.Minute}, time.Minute))
 	t.Cleanup(client.Close)
 	store := schemastore.New(client, schemastore.Options{Namespace: "korvet", Timeout: time.Minute, Log: log})
-	oldFormat := new(atomic.Bool)
-	r := registry.New(store, registry.Options{DefaultLevel: "BACKWARD", AllowTwins: func() bool { return !oldFormat.Load() }, AllowRules: func() error {
-		if oldFormat.Load() {
-			return errors.New("run korvet upgrade")
-		}
-		return nil
-	}})
+	r := registry.New(store, registry.Options{DefaultLevel: "BACKWARD"})
 	s := httptest.NewServer(New(Options{
 		Registry: func() (*registry.Registry, error) { return r, nil }, Log: log,
 		ClusterID: func() string { return "c1" }, Version: "1.2.3",
 		Access: func(context.Context) (acl.Access, error) { return acl.Access{}, nil },
 	}))
 	t.Cleanup(s.Close)
-	return server{t, s.URL, must(sr.NewClient(sr.URLs(s.URL), sr.HTTPClient(s.Client()))), store, oldFormat}
+	return server{t, s.URL, must(sr.NewClient(sr.URLs(s.URL), sr.HTTPClient(s.Client()))), store}
 }
 
 // expect sends "METHOD /path". want is an error code, or a part of a successful response.

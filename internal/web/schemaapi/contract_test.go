@@ -55,8 +55,6 @@ func TestNewVersionsInheritTheContract(t *testing.T) {
 	s.expect(register, body(record("C"), strings.Replace(encrypt, "domainRules", "futureRules", 1)), 400)
 	s.expect(register, body(record("C"), strings.Replace(encrypt, "WRITEREAD", "UPGRADE", 1)), 42210)
 	s.expect(register, body(record("C"), strings.Replace(owner, "billing", strings.Repeat("x", 70_000), 1)), 42201)
-	s.oldFormat.Store(true)
-	s.expect(register, body(record("C"), encrypt), 42205)
 	s.expect(register, body(record("C"), owner), `"version":5,`)
 }
 

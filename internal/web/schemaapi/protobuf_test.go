@@ -140,6 +140,4 @@ func TestTwinsAreImportedButNotIssuedDuringAnImportOrAnUpgrade(t *testing.T) {
 	s.expect("POST /subjects/b/versions", body(descriptor, protobufType, `"id":5,"version":1`), 42205)
 	s.expect("POST /subjects/b/versions", body(parcel, protobufType, `"id":6,"version":1`), `"id":6,`)
 	s.expect("DELETE /mode", "", "IMPORT")
-	s.oldFormat.Store(true)
-	s.expect("POST /subjects/b", body(descriptor, protobufType), `"id":6,`)
 }

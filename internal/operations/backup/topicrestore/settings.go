@@ -18,9 +18,6 @@ func (r *Restore) defineTopic(ctx context.Context, format int) (*metadata.Topic,
 		return nil, err
 	}
 	settings.SetFormat(format)
-	if err := settings.Require(topicconfig.Mirrors); err != nil {
-		return nil, fmt.Errorf("a restore appends records as a mirror does: %w", err)
-	}
 
 	configs, err := r.chooseConfigs()
 	if err != nil {

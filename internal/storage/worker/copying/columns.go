@@ -7,7 +7,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -15,7 +14,6 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/merge"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
-	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -24,7 +22,6 @@ import (
 // columns returns the typed columns for a round, or nil if the table stores only raw values.
 func (c *Copier) columns(j *Job, state *tables.State) *typedcolumns.Set {
 	config := &j.Topic.Config
-	c.warnOfPaths(j.Topic)
 	return state.ColumnsFor(c.Settings().JSON, typedcolumns.Format(config.ColumnFormat()), config.DeclaredColumns())
 }
 
@@ -41,23 +38,6 @@ func columnsOn(state *tables.State, set *typedcolumns.Set) []typedcolumns.Column
 		return latest
 	}
 	return written
-}
-
-// warnOfPaths logs once that declared names with dots are not paths yet. They are not refused, because earlier versions
-// accepted them, and a top-level field may have such a name.
-func (c *Copier) warnOfPaths(topic *metadata.Topic) {
-	if topic.Config.ColumnFormat().Paths {
-		return
-	}
-	names := slices.Sorted(maps.Keys(topic.Config.DeclaredColumns()))
-	paths := strings.Join(slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(name, ".") }), ",")
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if paths != "" && paths != c.warned[topic.ID] {
-		c.warned[topic.ID] = paths
-		c.Log.Warn("declared columns match only top-level fields: nested paths need storage format 3, "+
-			"so run `korvet upgrade`", "topic", topic.Name, "columns", paths)
-	}
 }
 
 // widenAhead backfills a small table for the columns that a live table has added or widened, before the round's files

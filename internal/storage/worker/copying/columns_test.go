@@ -133,24 +133,3 @@ func TestColumnsStayOverTicksAndWhenTheFormatIsRawAgain(t *testing.T) {
 		t.Errorf("%d unfit values, want the 3 beyond the column limit", c.Copied.Unfit)
 	}
 }
-
-func TestAPathIsReportedInFormat2AndBackfilledInFormat3(t *testing.T) {
-	c, _ := newJSONRig(t)
-	c.Schema.SetFormat(2)
-	p := c.Tiered("users", map[string]string{"remote.storage.iceberg.columns": "user.id:long"})
-	for _, format := range []int{2, 2, 3} {
-		c.Schema.SetFormat(format)
-		addValues(p, fmt.Sprintf(`{"user":{"id":%d}}`, p.Next))
-		p.Seal()
-		c.Tick()
-	}
-	if n := c.Count("nested paths need storage format 3"); n != 1 {
-		t.Errorf("%d warnings:\n%s", n, c.Logged)
-	}
-	_, rows := typed(c, p)
-	for i := range 3 {
-		if !slices.Contains(strings.Fields(rows[i]), fmt.Sprint("user_id=", i)) {
-			t.Errorf("row %d is %s", i, rows[i])
-		}
-	}
-}

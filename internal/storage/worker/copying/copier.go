@@ -130,7 +130,6 @@ type Copier struct {
 	stuck    map[partition.Ref]bool // partitions whose last copy failed
 	held     map[uuid.UUID]bool     // see TakeHeld
 	failures map[uuid.UUID]string   // the last logged failure of each topic
-	warned   map[uuid.UUID]string   // the declared paths that warnOfPaths last logged
 	sparseAt time.Time              // when a Job's Sparse was last called
 }
 
@@ -139,7 +138,7 @@ func New(d Dependencies) *Copier {
 	c := &Copier{
 		Dependencies: d, now: time.Now, sleep: wait.Sleep, random: randomName,
 		ends: map[uuid.UUID]map[int32]int64{}, failures: map[uuid.UUID]string{}, held: map[uuid.UUID]bool{},
-		compared: map[partition.Ref]comparison{}, stuck: map[partition.Ref]bool{}, warned: map[uuid.UUID]string{},
+		compared: map[partition.Ref]comparison{}, stuck: map[partition.Ref]bool{},
 	}
 	if c.Keys == nil {
 		c.Keys = keyindex.New(0)

@@ -27,7 +27,7 @@ contents:
     dst: /usr/share/korvet/korvet.yml # postinstall.sh copies it to /etc/korvet
     file_info: {group: korvet, mode: 0640}
   - dst: /etc/korvet/korvet.yml
-    type: ghost # or rpm would delete the file of a release up to 0.6.0 in an upgrade
+    type: ghost # or an upgrade would delete a file that the installed package owns
     packager: rpm
     file_info: {group: korvet, mode: 0640}
   - src: deploy/package/environment

@@ -20,21 +20,13 @@ ran_without_child() {
 }
 
 write_settings() {
-  cp -p "$root/usr/share/korvet/korvet.yml" "$settings.new"
   if ran_without_child; then
-    sed -i 's|^    child: true$|    uri: redis://localhost:6379|' "$settings.new"
-    echo "korvet: $state is from an installation with a separate Redis, so the settings name localhost:6379"
+    echo "korvet: $state is from an installation with a separate Redis, so no settings were written"
+    echo "korvet: copy /usr/share/korvet/korvet.yml to $settings with 'cp -p', and replace 'child: true' with that Redis's uri"
+    return
   fi
+  cp -p "$root/usr/share/korvet/korvet.yml" "$settings.new"
   mv "$settings.new" "$settings"
-}
-
-# Releases up to 0.6.0 had a comment that empties Redis if it is followed by editing redis.conf.
-correct_advice() {
-  harmful='# Records are as durable as this Redis: turn on appendonly there, and set maxmemory.'
-  safe="# Records are as durable as this Redis. Read 'korvet docs guides/own-redis' before you edit its redis.conf."
-  if grep -qsF "$harmful" "$settings"; then
-    sed -i --follow-symlinks "s|$harmful|$safe|" "$settings" || true # it may be read-only
-  fi
 }
 
 # Unless this is an upgrade, dpkg passes "configure" without a version, and rpm passes 1.
@@ -45,7 +37,6 @@ case $1:${2:-} in
     if [ ! -e "$settings" ] && [ ! -L "$settings" ]; then write_settings; fi
     ;;
 esac
-correct_advice
 
 # A running broker is not restarted, so that operators can upgrade a cluster one broker at a time.
 if [ -d "$root/run/systemd/system" ]; then systemctl daemon-reload; fi

@@ -31,16 +31,22 @@ func TestTheChartsMembersShareTheirMemory(t *testing.T) {
 func TestTheChartUsesARedisThatIsNamed(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
-		"korvet.redis.uri=redis://mine,replicas=1":      "redis://mine",
-		"korvet.redis.host=mine":                        "",
-		"korvet.redis.password=p":                       "redis://redis:6379",
-		"korvet.storage.local.redis.uri=redis://second": "redis://redis:6379",
-		"peers.enabled=false":                           "redis://redis:6379",
+		"korvet.redis.uri=redis://mine,replicas=1":                     "redis://mine",
+		"korvet.redis.host=mine":                                       "",
+		"korvet.redis.sentinel.master=m,korvet.redis.sentinel.nodes=s": "",
 	} {
 		r := render(t, "--set", values)
 		if c := r.settings(t, 0); c.Redis.URI != want || c.Redis.Peers.Enabled() || r.volumes > 0 || r.secret != "" {
 			t.Errorf("%s: %d volumes, the secret %q and the settings\n%s", values, r.volumes, r.secret, r.files)
 		}
+	}
+}
+
+func TestPodsWhoseSecretNamesNoRedisStartNoneOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	r := render(t, "--set", "peers.enabled=false,environmentSecret=e")
+	if c := r.settings(t, 0); !c.Redis.Configured || c.Redis.URI != "" {
+		t.Errorf("the settings are\n%s", r.files)
 	}
 }
 
@@ -53,6 +59,10 @@ func TestTheChartRefusesClustersThatCannotWork(t *testing.T) {
 		"peers.antiAffinity=soft":                          "must be required or preferred",
 		"korvet.broker.port=9093":                          "choose another peers.port",
 		"korvet.redis.data-dir=/tmp":                       "the chart sets korvet.redis.data-dir",
+		"peers.enabled=false":                              "set korvet.redis.uri",
+		"korvet.redis.password=p":                          "set korvet.redis.uri",
+		"korvet.storage.local.redis.uri=redis://second":    "set korvet.redis.uri",
+		"korvet.console.allowed-hosts=a":                   "move korvet.console.allowed-hosts",
 		"peers.enabled=true,korvet.redis.uri=redis://mine": "contradicts korvet.redis.uri",
 	} {
 		out, err := exec.Command(program.Path(t, "helm"), "template", chart, "--set", values).CombinedOutput()

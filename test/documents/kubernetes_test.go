@@ -67,25 +67,22 @@ func TestTheChartOnKubernetes(t *testing.T) {
 		r := k.newRelease(t)
 		k.Call(t, http.MethodPost, r.path("secrets"), `{"metadata": {"name": "e"}, "stringData": {"KORVET_REDIS_URI": "redis://mine"}}`, nil)
 		r.helm("install", chart, "--set", "environmentSecret=e")
-		checkUsesRedis(t, r, "redis://redis:6379") // which the variable overrides
+		checkUsesRedis(t, r, "") // the variable names it
 	})
 	named := []string{"--set", "korvet.redis.uri=redis://mine"}
-	for name, c := range map[string]struct {
-		install, upgrade []string
-		uri              string
-	}{
-		"default Redis":    {uri: "redis://redis:6379"},
-		"named Redis":      {install: named, upgrade: named, uri: "redis://mine"},
-		"reused values":    {install: named, upgrade: []string{"--reuse-values"}, uri: "redis://mine"},
-		"forgotten values": {install: named, upgrade: []string{"--reset-values"}, uri: "redis://mine"},
+	for name, c := range map[string]struct{ install, upgrade []string }{
+		"default Redis": {upgrade: named},
+		"named Redis":   {install: named, upgrade: named},
+		"reused values": {install: named, upgrade: []string{"--reuse-values"}},
 	} {
 		t.Run("from 0.3.0 with "+name, func(t *testing.T) {
 			r := k.newRelease(t)
 			r.helm("install", slices.Concat([]string{released}, c.install)...)
-			r.refusesUpgrade("image.tag=next", "set korvet.allow-anonymous=true to keep that")
+			r.refusesUpgrade("korvet.redis.uri=redis://mine", "set korvet.allow-anonymous=true to keep that")
+			r.refusesUpgrade("korvet.allow-anonymous=true", "set korvet.redis.uri to its address")
 			for range 2 {
 				r.helm("upgrade", slices.Concat([]string{chart, "--set", "korvet.allow-anonymous=true"}, c.upgrade)...)
-				checkUsesRedis(t, r, c.uri)
+				checkUsesRedis(t, r, "redis://mine")
 			}
 			r.refusesUpgrade("peers.enabled=true,korvet.allow-anonymous=true", "cannot become a replicated cluster")
 			r.helm("rollback", "1")

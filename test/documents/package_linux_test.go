@@ -31,8 +31,7 @@ func TestInstallingThePackageKeepsTheRedisThatHasTheData(t *testing.T) {
 		childData = "var/lib/korvet/data/redis.json"
 		child     = ""
 		own       = "redis://redis.example"
-		earlier   = "# Records are as durable as this Redis: turn on appendonly there, and set maxmemory.\n" +
-			"korvet.redis.uri: " + own
+		none      = "no settings"
 	)
 	for name, c := range map[string]struct {
 		args  string
@@ -45,29 +44,34 @@ func TestInstallingThePackageKeepsTheRedisThatHasTheData(t *testing.T) {
 		"an upgrade of the .deb":        {"configure 0.6.0", []string{settings, tables}, own},
 		"an upgrade of the .rpm":        {"2", []string{settings, tables}, own},
 		"a removed .rpm":                {"1", []string{settings + ".rpmsave", tables}, own},
-		"purged, with a separate Redis": {"configure", []string{tables}, "redis://localhost:6379"},
+		"purged, with a separate Redis": {"configure", []string{tables}, none},
 		"purged, with a child":          {"configure", []string{tables, childData}, child},
 	} {
 		root := t.TempDir()
 		writeBelow(t, root, "usr/share/korvet/korvet.yml", read(t, deployDir+"package/korvet.yml"))
 		writeBelow(t, root, "etc/korvet/environment", "")
 		for _, file := range c.files {
-			writeBelow(t, root, file, earlier)
+			writeBelow(t, root, file, "korvet.redis.uri: "+own)
 		}
 
 		script := exec.Command(deployDir+"package/postinstall.sh", strings.Fields(c.args)...)
 		script.Env = append(os.Environ(), "DPKG_ROOT="+root)
-		if out, err := script.CombinedOutput(); err != nil {
+		out, err := script.CombinedOutput()
+		if err != nil {
 			t.Fatalf("%s: %v: %s", name, err, out)
 		}
 
 		path := filepath.Join(root, settings)
+		if c.uri == none {
+			if _, err := os.Stat(path); err == nil || !strings.Contains(string(out), "that Redis's uri") {
+				t.Errorf("%s: settings were written, or the script does not say what to do: %s", name, out)
+			}
+			continue
+		}
+
 		got := mustLoad(t, config.Sources{File: path}).Redis
 		if got.URI != c.uri || got.Child != (c.uri == child) {
 			t.Errorf("%s: uri %q, child %v, want uri %q", name, got.URI, got.Child, c.uri)
-		}
-		if strings.Contains(read(t, path), "turn on appendonly") {
-			t.Errorf("%s: the settings advise a step that can empty Redis", name)
 		}
 	}
 }

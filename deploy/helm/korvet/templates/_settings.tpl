@@ -9,7 +9,7 @@
 {{- $_ = set $redis "child-maxmemory" . }}
 {{- end }}
 {{- else }}
-{{- with include "korvet.impliedRedis" . }}{{ $added = dict "redis" (dict "uri" .) }}{{ end }}
+{{- $added = include "korvet.ownRedis" . | fromYaml }}
 {{- end }}
 {{- if include "korvet.secured" . }}
 {{- $added = merge $added (include "korvet.securitySettings" . | fromYaml) }}
@@ -18,9 +18,8 @@
 {{- /* korvet accepts the Services' other names by itself. */}}
 {{- $service := printf "%s.%s" .Release.Name .Release.Namespace }}
 {{- $hosts := list $service (printf "%s.svc.%s" $service .Values.clusterDomain) }}
-{{- $own := list (get $settings.http "allowed-hosts") (dig "console" "allowed-hosts" "" $settings) }}
-{{- $_ := set $settings.http "allowed-hosts" (concat $hosts $own | compact | join ",") }}
-{{- with $settings.console }}{{ $_ = unset . "allowed-hosts" }}{{ if not . }}{{ $_ = unset $settings "console" }}{{ end }}{{ end }}
+{{- if dig "console" "allowed-hosts" "" $settings }}{{ fail "the chart adds to korvet.http.allowed-hosts: move korvet.console.allowed-hosts there" }}{{ end }}
+{{- $_ := set $settings.http "allowed-hosts" (append $hosts (get $settings.http "allowed-hosts") | compact | join ",") }}
 {{- toYaml $settings }}
 {{- end }}
 
@@ -31,15 +30,14 @@
 {{- $value | default "" }}
 {{- end }}
 
-{{/* The URI for values that give no address: the one that the release has now, or else the default of chart 0.3.0. */}}
-{{- define "korvet.impliedRedis" -}}
+{{/* The settings that keep a pod which is not told where the user's Redis is from starting an empty one. */}}
+{{- define "korvet.ownRedis" -}}
 {{- $redis := .Values.korvet.redis | default dict }}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace .Release.Name }}
-{{- if or (hasKey $redis "uri") (hasKey $redis "uri-file") (hasKey $redis "host") }}
-{{- else if $installed }}
-{{- dig "data" "korvet.yml" "" $installed | fromYaml | dig "korvet" "redis" "uri" "" | default "" }}
-{{- else -}}
-redis://redis:6379
+{{- if or $redis.uri (get $redis "uri-file") $redis.host ($redis.sentinel).master }}
+{{- else if .Values.environmentSecret -}}
+redis: {host: set-korvet-redis-uri.invalid} # the Secret's address overrides it
+{{- else }}
+{{- fail "this release uses a Redis of yours: set korvet.redis.uri to its address" }}
 {{- end }}
 {{- end }}
 

@@ -109,10 +109,6 @@ spec:
             {{- end }}
             {{- if $replicated }}
             - {name: peers, containerPort: {{ .Values.peers.port }}}
-          startupProbe: # before 0.6.0, /livez answers only when Redis has loaded its data
-            httpGet: {path: /livez, port: http, scheme: {{ include "korvet.scheme" . }}}
-            periodSeconds: 2
-            failureThreshold: 1800
             {{- end }}
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: {{ include "korvet.scheme" . }}}

@@ -50,7 +50,7 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	log := limitRepeats(h.log.With(componentKey, "catalog")) // a polling client repeats its failure
 	h.policy = filePolicy{
 		cfg: &h.cfg, listeners: h.ports.kafka,
-		alwaysServed: func(ctx context.Context) bool { return h.current().hasAlwaysServed(ctx) },
+		alwaysServed: func() bool { return h.current().alwaysServed },
 		stamp:        func(user string) (string, error) { return a.users.Load().Stamp(user) }, // It is set before the tier.
 	}
 	h.files = tablefiles.New(tablefiles.Settings{

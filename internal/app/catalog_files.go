@@ -1,7 +1,6 @@
 package app
 
 import (
-	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -25,7 +24,7 @@ var (
 	errFilesForToken = errors.New("the catalog's token gives no access to records: log in as a user")
 	errFilesNoRoute  = errors.New("no Kafka listener would accept it at this address and with this login: " +
 		"see korvet.broker.host and the listeners' authentication")
-	errBucketAfterUpgrade = errors.New("this cluster began on a release that did not serve a bucket, whose tables can hold " +
+	errBucketNeedsConsent = errors.New("this cluster is not known to have always served its bucket, whose tables can hold " +
 		"rows that have left their topics: to open them to those who may read a topic, " +
 		"set korvet.storage.remote.catalog.serve-files=always")
 )
@@ -36,7 +35,7 @@ type filePolicy struct {
 	cfg       *config.Config
 	listeners []kafkaListener
 	// alwaysServed reports whether the cluster has served its tables from its first start.
-	alwaysServed func(context.Context) bool
+	alwaysServed func() bool
 	// stamp is users.Store.Stamp.
 	stamp func(user string) (string, error)
 }
@@ -69,18 +68,18 @@ func (p filePolicy) admit(r *http.Request) error {
 		return errFilesForToken
 	case !p.cfg.Console.Enabled && !slices.ContainsFunc(p.listeners, accepts):
 		return errFilesNoRoute
-	case p.needsConsent(r.Context()):
-		return errBucketAfterUpgrade
+	case p.needsConsent():
+		return errBucketNeedsConsent
 	}
 	return nil
 }
 
-// needsConsent reports whether serving would open the history and the old snapshots in a bucket, which only the
-// holders of its keys could read before an upgrade. In 0.6.0, serve-files=true had no effect on a bucket.
-func (p filePolicy) needsConsent(ctx context.Context) bool {
+// needsConsent reports whether serving would open the history and the old snapshots in a bucket, which so far only
+// the holders of its keys may have been able to read.
+func (p filePolicy) needsConsent() bool {
 	remote := &p.cfg.Storage.Remote
 	inBucket := remote.Path != "" && !tablefiles.InDirectory(remote.Path)
-	return inBucket && remote.Catalog.ServeFiles != "always" && !p.alwaysServed(ctx)
+	return inBucket && remote.Catalog.ServeFiles != "always" && !p.alwaysServed()
 }
 
 // reaches reports whether a listener is bound to an address that the client of a request can connect to.

@@ -51,10 +51,10 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 		"upgraded, turned on":         {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "always", bucket}},
 		"upgraded, true, a directory": {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", directory}},
 		"upgraded, true, a bucket": {
-			kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", bucket}, want: errBucketAfterUpgrade,
+			kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", bucket}, want: errBucketNeedsConsent,
 		},
 		"upgraded, a user, a bucket": {
-			kafka: anywhere, upgraded: true, flags: []string{sasl, bucket}, user: "ann", want: errBucketAfterUpgrade,
+			kafka: anywhere, upgraded: true, flags: []string{sasl, bucket}, user: "ann", want: errBucketNeedsConsent,
 		},
 	} {
 		cfg := load(t, c.flags...)
@@ -68,7 +68,7 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 
 		policy := filePolicy{
 			cfg: cfg, listeners: []kafkaListener{listener},
-			alwaysServed: func(context.Context) bool { return !c.upgraded },
+			alwaysServed: func() bool { return !c.upgraded },
 		}
 		if err := policy.admit(r); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)

@@ -35,30 +35,30 @@ func coordinatorSettings(all *config.Config) groupcoord.Settings {
 			ConsumerSession:    c.ConsumerSession,
 			ConsumerHeartbeat:  c.ConsumerHeartbeat,
 			AssignmentInterval: c.AssignmentInterval,
-			ConsumerMaxSize:    c.ConsumerMaxSize,
+			ConsumerMaxSize:    c.MaxSize,
 			Assignors:          strings.Split(strings.ReplaceAll(c.Assignors, " ", ""), ","),
 			Migration:          group.Migration(c.Migration),
 			ShareSession:       all.Share.Session,
 			ShareHeartbeat:     all.Share.Heartbeat,
 			ShareMaxSize:       all.Share.MaxSize,
-			Streams:            streamsSettings(&all.Streams),
+			Streams:            streamsSettings(&all.Streams, c.MaxSize),
 			NewID:              func() string { return uuid.Must(uuid.NewRandomFromReader(rand.Reader)).String() },
 		},
 		Retention:     time.Duration(c.OffsetsRetentionMinutes) * time.Minute,
-		CheckInterval: c.OffsetsCheckInterval,
-		CommitTimeout: c.OffsetsCommitTimeout,
+		CheckInterval: 10 * time.Minute,
+		CommitTimeout: 5 * time.Second,
 		MirrorEvery:   c.NativeInterval,
 		LoadParallel:  loadParallel,
 	}
 }
 
-func streamsSettings(c *config.Streams) group.StreamsSettings {
+func streamsSettings(c *config.Streams, maxSize int) group.StreamsSettings {
 	return group.StreamsSettings{
 		Session:            c.Session,
 		Heartbeat:          c.Heartbeat,
 		InitialDelay:       c.InitialDelay,
 		AssignmentInterval: c.AssignmentInterval,
-		MaxSize:            c.MaxSize,
+		MaxSize:            maxSize,
 		Rules:              streams.Rules{Standbys: c.Standbys, Tags: streams.ParseTags(c.Tags)},
 	}
 }

@@ -32,7 +32,7 @@ func (p *parts) openMemory() {
 		Disk:            p.disk,
 		OutOfSpace:      p.members.outOfSpace.Load,
 		Delayed:         p.metrics.Pressure.ProduceThrottled,
-		MaxWaitingBytes: int64(min(p.cfg.Broker.ResumePendingBytes, p.cfg.Broker.MaxDecompressedBytes/2)),
+		MaxWaitingBytes: int64(min(p.cfg.Broker.ResumePendingBytes, p.cfg.Memory.Decompressed/2)),
 		InlineBytes:     int64(p.cfg.Storage.Shared.InlineBytes),
 	})
 }

@@ -83,7 +83,7 @@ type parts struct {
 	live        *live.Tables
 
 	declaring    atomic.Bool // declared topics or their tables are still to be created
-	alwaysServed atomic.Bool // hasAlwaysServed has returned true
+	alwaysServed bool        // see metadata.Installation
 }
 
 func newParts(shared *process, objectStore *storeHealth) *parts {
@@ -139,7 +139,13 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err != nil {
 		return fmt.Errorf("open metadata: %w", err)
 	}
-	isNew := p.isNewInstallation(ctx)
+	installation, err := metadata.ReadInstallation(ctx, p.redis, p.cfg.Namespace)
+	if err != nil {
+		return err
+	}
+	isNew := installation.Generation == ""
+	p.alwaysServed = installation.AlwaysServed
+
 	p.losses.store.Store(p.store)
 	if err := p.guards.arm(ctx, p.guards.metadata, p.redis); err != nil {
 		return err
@@ -160,7 +166,6 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err := p.openRemote(ctx); err != nil {
 		return err
 	}
-	p.saveAlwaysServed(ctx)
 	p.openSchemas()
 	p.markSchemaServer(ctx, isNew)
 	p.openLogs(options)

@@ -94,7 +94,7 @@ func (h *httpService) refusePostgres(ctx context.Context) error {
 
 func (h *httpService) checkPostgresCaller(ctx context.Context) error {
 	isLocal := security.CallerFrom(ctx).Address.IsLoopback()
-	if err := h.refuseSQL(ctx, isLocal); err != nil {
+	if err := h.refuseSQL(isLocal); err != nil {
 		return fmt.Errorf("SQL is off: %w", err)
 	}
 	if err := h.queries.CheckInstalled(); err != nil {

@@ -26,7 +26,7 @@ func (w *workerRole) openRecoveryFile() {
 	installation, _ := p.guards.metadata.Expected()
 	settings := recoveryfile.Settings{
 		ClusterID: installation.ClusterID, Generation: installation.Generation, CreatedBy: p.createdBy(),
-		Interval: c.Interval, Key: c.Key,
+		AlwaysServed: p.alwaysServed, Interval: c.Interval, Key: c.Key,
 	}
 	sources := recoveryfile.Sources{
 		Redis:     recoveryfile.Redis{Client: p.redis, Namespace: p.cfg.Namespace},

@@ -44,9 +44,6 @@ func TestRemoteDirectoryIsCreatedAndGetsOnlyItsLabel(t *testing.T) {
 	label := filepath.Join(dir, "korvet", "_cluster", redis.Text("HGET", "korvet:meta", "cluster_id"))
 	redistest.Eventually(t, "the label", func() bool { return redis.Text("HEXISTS", "korvet:meta", "store_label") == "1" })
 
-	if err := os.Remove(label + ".served"); err != nil {
-		t.Errorf("the cluster is not marked as new: %v", err)
-	}
 	for _, only := range []string{label, filepath.Dir(label), filepath.Join(dir, "korvet")} {
 		entries, err := os.ReadDir(filepath.Dir(only))
 		if err != nil || len(entries) != 1 || entries[0].Name() != filepath.Base(only) {

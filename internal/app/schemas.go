@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 
-	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )
 
@@ -20,17 +19,6 @@ func (p *parts) openSchemas() {
 	if p.tier != nil {
 		p.tier.Schemas = p.schemas.Archived()
 	}
-}
-
-// isNewInstallation reports whether no process has run on this Redis yet. Only one without a store needs to know.
-func (p *parts) isNewInstallation(ctx context.Context) bool {
-	if p.cfg.Storage.Remote.Path != "" {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.Redis.Timeout)
-	defer cancel()
-	found, err := metadata.ReadInstallation(ctx, p.redis, p.cfg.Namespace)
-	return err == nil && found.Generation == ""
 }
 
 // markSchemaServer keeps a process without a store from issuing schema ids that Redis has forgotten.

@@ -11,6 +11,10 @@ import (
 const (
 	// uploadBufferBytes is what the object store's client buffers for one PUT.
 	uploadBufferBytes = 8 << 20
+	// objectBytes is the size at which an L0 object is uploaded without waiting for the flush interval.
+	objectBytes = 8 << 20
+	// uploadTimeout bounds the PUT of an L0 object, including retries.
+	uploadTimeout = 10 * time.Second
 	// collectorBucket is the bucket whose worker also collects L0 objects, for all topics.
 	collectorBucket = 0
 )
@@ -29,15 +33,15 @@ func (p *parts) openShared() *sharedStore {
 	objects := l0.NewObjects(p.tier.Store, p.tier.NamespaceFolder())
 	backlog := l0.NewBacklog(objects, int64(c.MaxBacklog), p.metrics.L0, p.log.With(componentKey, "remote"))
 	settings := l0.WriterSettings{
-		FlushInterval: c.FlushInterval, ObjectBytes: int(c.ObjectBytes), UploadEpoch: c.UploadEpoch,
-		Uploads: int(p.cfg.Memory.L0Uploads / uploadBufferBytes), UploadTimeout: c.UploadTimeout,
+		FlushInterval: c.FlushInterval, ObjectBytes: objectBytes, UploadEpoch: c.UploadEpoch,
+		Uploads: int(p.cfg.Memory.L0Uploads / uploadBufferBytes), UploadTimeout: uploadTimeout,
 		// The listener normally stops reading first, but it no longer counts batches that failed while they were
 		// queued.
-		QueuedBytes: 3 * int64(min(max(p.cfg.Broker.MaxPendingBytes, c.ObjectBytes), 1<<50)),
+		QueuedBytes: 3 * int64(min(max(p.cfg.Broker.MaxPendingBytes, objectBytes), 1<<50)),
 	}
 	return &sharedStore{
 		Writer:  l0.NewWriter(settings, objects, backlog, p.metrics.L0),
-		Cache:   l0.NewCache(objects, int64(c.CacheBytes), p.metrics.L0),
+		Cache:   l0.NewCache(objects, int64(p.cfg.Memory.L0Cache), p.metrics.L0),
 		objects: objects, backlog: backlog,
 	}
 }

@@ -2,7 +2,6 @@ package app
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -92,12 +91,12 @@ func loadOf(queries []result.Running) (load metrics.SQLLoad) {
 }
 
 // refuseSQL implements console.Options.RefuseSQL.
-func (h *httpService) refuseSQL(ctx context.Context, isLocal bool) error {
+func (h *httpService) refuseSQL(isLocal bool) error {
 	if err := checkSQLSettings(&h.cfg, confine.Check(), isLocal); err != nil {
 		return err
 	}
-	if h.cfg.SQL.Enabled != "true" && h.policy.needsConsent(ctx) {
-		return errBucketAfterUpgrade
+	if h.cfg.SQL.Enabled != "true" && h.policy.needsConsent() {
+		return errBucketNeedsConsent
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func (k *kafkaRole) openTransactions() api.Transactions {
 	c := &p.cfg.Transactions
 	k.transactions = txncoord.New(txncoord.Settings{
 		Namespace: p.cfg.Namespace, RedisTimeout: p.cfg.Redis.Timeout,
-		MaxTimeout: c.MaxTimeout, IDExpiration: c.IDExpiration, ScanInterval: c.ScanInterval, MaxIDs: c.MaxIDs,
+		MaxTimeout: c.MaxTimeout, IDExpiration: c.IDExpiration, ScanInterval: 10 * time.Second, MaxIDs: c.MaxIDs,
 		MaxOpen: c.MaxOpen,
 	}, txncoord.Dependencies{
 		Redis:   p.redis,

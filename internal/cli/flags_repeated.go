@@ -21,7 +21,6 @@ func warnOfRepeatedFlags(e *process.Env, flags *pflag.FlagSet) {
 	// pflag forgets earlier values, so the line is parsed again. That sets no flag, and cobra has reported any error.
 	again := pflag.NewFlagSet("", pflag.ContinueOnError)
 	again.SetOutput(io.Discard)
-	again.SetNormalizeFunc(flags.GetNormalizeFunc())
 	again.AddFlagSet(flags)
 	_ = again.ParseAll(e.Args, func(f *pflag.Flag, value string) error {
 		if !collectsValues(f) {

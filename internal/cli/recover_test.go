@@ -179,15 +179,13 @@ func TestEverythingThatWasTieredComesBackAfterRedisWasLost(t *testing.T) {
 	}
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal([]byte(out), &fields)
-	if file := string(fields["recovery_file"]); file == "" || file != string(fields["backup"]) {
-		t.Errorf("the recovery file is not under both its names: %s", out)
+	if fields["recovery_file"] == nil {
+		t.Errorf("the recovery file is not named: %s", out)
 	}
 
-	for _, flag := range []string{"--recovery-file", "--backup"} {
-		code, _, stderr := w.korvet("recover", "--dry-run", flag, "missing")
-		if code != exitError || !strings.Contains(stderr, "read recovery file missing") {
-			t.Errorf("%s: exit %d, said %s", flag, code, stderr)
-		}
+	code, _, stderr = w.korvet("recover", "--dry-run", "--recovery-file", "missing")
+	if code != exitError || !strings.Contains(stderr, "read recovery file missing") {
+		t.Errorf("with a missing file: exit %d, said %s", code, stderr)
 	}
 	size := w.redis.Do("DBSIZE")
 	if n, _ := size.AsInt64(); n != 0 {
@@ -195,6 +193,9 @@ func TestEverythingThatWasTieredComesBackAfterRedisWasLost(t *testing.T) {
 	}
 	if code, out, stderr := w.korvet("recover"); code != 0 || !strings.Contains(out, "1 topic and 2 partitions: restored") {
 		t.Fatalf("exit %d, said %s%s", code, out, stderr)
+	}
+	if served := w.redis.Text("HGET", "korvet:meta", "always_served"); served != "2" {
+		t.Errorf("the recovered cluster would need consent to serve a bucket: always_served is %q", served)
 	}
 	r = w.server()
 	if next := w.consume("orders", 730); next[0] != 700 || next[1] != 30 {

@@ -63,10 +63,8 @@ type Broker struct {
 
 	MaxRequestBytes        Bytes
 	MaxControlRequestBytes Bytes // for requests other than Produce
-	MaxDecompressedBytes   Bytes // total of the batches that wait to be appended
 	MaxPendingBytes        Bytes // total of all connections; above it, sockets are not read
 	ResumePendingBytes     Bytes // below it, reading resumes
-	MaxInFlightRequests    int   // per connection
 	MaxConnections         int
 	MaxConnectionsPerIP    int // 0: no limit
 	ConnectionsMaxIdle     time.Duration
@@ -79,8 +77,6 @@ type Broker struct {
 	FetchPartitionMaxBytes Bytes         // cap on the requested size; 0 means none
 	FetchSessions          int
 	TailCacheBytes         Bytes
-	ReadAheadAnswers       int // Fetch responses read ahead, across all partitions
-	ReadAheadKept          time.Duration
 
 	ProduceTimeout            time.Duration // cap on the requested timeout; 0 means none
 	ExplicitProduceTimeout    bool          // it is not the default
@@ -108,13 +104,10 @@ type Groups struct {
 	ConsumerSession    time.Duration
 	ConsumerHeartbeat  time.Duration
 	AssignmentInterval time.Duration
-	ConsumerMaxSize    int
 	Assignors          string // comma-separated
 	Migration          string
 
 	OffsetsRetentionMinutes int
-	OffsetsCheckInterval    time.Duration
-	OffsetsCommitTimeout    time.Duration
 	OffsetMetadataMaxBytes  int
 	MaxMemberMetadataBytes  Bytes
 	NativeInterval          time.Duration // 0 disables mirroring commits to stream groups

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/korvet-io/korvet/internal/config/renamed"
 )
 
 func TestDocsListEverySetting(t *testing.T) {
@@ -138,8 +136,6 @@ func document(t *testing.T) string {
 	for _, field := range topicFields {
 		fmt.Fprintf(&out, "| `korvet.topics[n].%s` | %s |\n", field.name, field.doc)
 	}
-	fmt.Fprintf(&out, "\n## Former names\n`%s*` still sets `%s*`, in a file, a variable or a flag. "+
-		"Releases up to 0.7.0 know only the former name.\n", renamed.FormerRecoveryFile, renamed.RecoveryFile)
 	out.WriteString("\n## Unsupported settings\nThese settings of [Redis's " +
 		"Korvet](compatibility.md#coming-from-rediss-korvet) are refused, so that none appears to be in effect.\n\n")
 	for _, group := range unsupportedGroups {

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -66,14 +68,20 @@ func TestOnlyLoginsOrTheSettingOpenAPortToOtherMachines(t *testing.T) {
 	}
 }
 
-func TestFormerSettingsOfTheConsole(t *testing.T) {
-	c, _, err := Load(Sources{NoFile: true, Flags: []string{"--korvet.console.allowed-hosts=a"}})
-	if err != nil || c.HTTP.AllowedHosts != "a" {
-		t.Errorf("the allowed hosts have not moved to the HTTP port: %v", err)
+func TestTheAllowedHostsCanBeSetAsTheConsoles(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "korvet.yml")
+	if err := os.WriteFile(file, []byte("korvet: {console: {allowed-hosts: a}}"), 0o600); err != nil {
+		t.Fatal(err)
 	}
 
-	_, _, err = Load(Sources{NoFile: true, Env: []string{"KORVET_CONSOLE_ALLOW_REMOTE=true"}})
-	if err == nil || !strings.Contains(err.Error(), AllowAnonymousSetting) {
-		t.Errorf("got %v", err)
+	for _, sources := range []Sources{
+		{File: file},
+		{NoFile: true, Env: []string{"KORVET_CONSOLE_ALLOWED_HOSTS=a"}},
+		{NoFile: true, Flags: []string{"--korvet.console.allowed-hosts=a"}},
+	} {
+		c, _, err := Load(sources)
+		if err != nil || c.HTTP.AllowedHosts != "a" {
+			t.Errorf("%+v does not set the HTTP port's hosts: %v", sources, err)
+		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
-	"github.com/korvet-io/korvet/internal/config/renamed"
 )
 
 // parseFile reads a YAML file with nested or dotted names, and lists. It refuses anchors and duplicate names.
@@ -85,7 +84,7 @@ func (r *fileReader) walk(name string, n *yaml.Node) {
 }
 
 func (r *fileReader) add(name string, n *yaml.Node, text string) {
-	current := renamed.Current(name)
+	current := ownName(name)
 	if r.seen[current] {
 		r.problem(name, n, "is set twice")
 		return

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
-	"github.com/korvet-io/korvet/internal/config/renamed"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -88,7 +87,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 		case listenerSetting.MatchString(e.name):
 			listeners = append(listeners, e)
 		case row == nil:
-			problems = append(problems, e.problem(unknown(renamed.Current(e.shown), knownNames(e))))
+			problems = append(problems, e.problem(unknown(e.shown, knownNames(e))))
 		default:
 			e.text = row.normalize(e.text)
 			if message := row.problemWith(e.text); message != "" {
@@ -218,7 +217,7 @@ func (e entry) problem(message string) Problem {
 // resemblesSecret reports whether the known name that is nearest to e's belongs to a secret.
 func (e entry) resemblesSecret() bool {
 	names := knownNames(e)
-	i := slices.Index(names, nearest(renamed.Current(e.shown), names))
+	i := slices.Index(names, nearest(e.shown, names))
 	return i >= 0 && settings()[i].secret
 }
 

@@ -45,9 +45,6 @@ func unknown(name string, known []string) string {
 	if strings.HasPrefix(envName(strings.TrimPrefix(name, "--")), "KORVET_UI_") {
 		return "not in this version: the web console's settings are korvet.console.*"
 	}
-	if envName(strings.TrimPrefix(name, "--")) == "KORVET_CONSOLE_ALLOW_REMOTE" {
-		return "not in this version: " + AllowAnonymousSetting + " replaces it, and applies to every port"
-	}
 	for _, group := range unsupportedGroups {
 		if strings.HasPrefix(strings.TrimPrefix(name, "--"), group) || strings.HasPrefix(name, envName(group)) {
 			return "not in this version: remove it"

@@ -75,18 +75,12 @@ func brokerSettings() []setting {
 			field: func(c *Config) any { return &c.Broker.MaxControlRequestBytes }, check: between(64<<10, 1<<30),
 			doc: "Size limit for requests other than Produce, which grow many times when decoded. " +
 				"It also limits the total of those above 64 KiB."},
-		{name: "korvet.broker.max-decompressed-bytes", def: "64MB",
-			field: func(c *Config) any { return &c.Broker.MaxDecompressedBytes }, check: between(1<<20, math.MaxInt32),
-			doc: "Memory for decompressed batches that are not yet appended. Further compressed batches wait."},
 		{name: "korvet.broker.max-pending-bytes", def: "100MB",
 			field: func(c *Config) any { return &c.Broker.MaxPendingBytes }, check: atLeast(1024),
 			doc: "Total size of pending requests above which the broker stops reading sockets."},
 		{name: "korvet.broker.resume-pending-bytes", def: "50MB",
 			field: func(c *Config) any { return &c.Broker.ResumePendingBytes }, check: atLeast(0),
 			doc: "Total size of pending requests below which reading resumes."},
-		{name: "korvet.broker.max-in-flight-requests", def: "64",
-			field: func(c *Config) any { return &c.Broker.MaxInFlightRequests }, check: between(1, 100_000),
-			doc: "Maximum concurrent requests per connection. Further requests wait in the socket."},
 		{name: "korvet.broker.max-connections", kafka: "max.connections", dynamic: true, def: "10000",
 			field: func(c *Config) any { return &c.Broker.MaxConnections }, check: between(1, math.MaxInt32),
 			doc: "Maximum client connections. Further connections wait."},
@@ -123,13 +117,6 @@ func brokerSettings() []setting {
 			field: func(c *Config) any { return &c.Broker.TailCacheBytes }, check: atLeast(0),
 			doc: "Memory for the cache of recently appended and read batches, across all partitions. If this is not " +
 				"set, the cache also [borrows idle memory](capacity.md#the-batch-cache)."},
-		{name: "korvet.broker.read-ahead-answers", def: "16",
-			field: func(c *Config) any { return &c.Broker.ReadAheadAnswers }, check: between(0, 10_000),
-			doc: "Maximum Fetch responses read ahead for lagging consumers. A response counts once per 2 MiB. " +
-				"0 disables read-ahead."},
-		{name: "korvet.broker.read-ahead-kept", def: "5s",
-			field: func(c *Config) any { return &c.Broker.ReadAheadKept }, check: between(10, 3_600_000),
-			doc: "How long an unused read-ahead response is kept."},
 		{name: "korvet.broker.produce-timeout", def: "5s",
 			field: func(c *Config) any { return &c.Broker.ProduceTimeout }, check: atLeast(0),
 			doc: "Time a batch may wait in the queue, and again for Redis, before REQUEST_TIMED_OUT. A batch " +
@@ -265,7 +252,8 @@ func otherSettings() []setting {
 			field: func(c *Config) any { return &c.HTTP.Host }, check: listenHost, canonical: location.Host,
 			doc: "Address that the HTTP listener (console, catalog, health checks and metrics) binds. " + opensWithLogins},
 		{name: AllowedHostsSetting, field: func(c *Config) any { return &c.HTTP.AllowedHosts },
-			doc: "Further [host names](authentication.md#host-names), separated by commas, under which the HTTP port is served."},
+			doc: "Further [host names](authentication.md#host-names), separated by commas, under which the HTTP port is served. " +
+				"`" + consoleHostsSetting + "` is the same setting."},
 		{name: "korvet.http.port", def: "8080", field: func(c *Config) any { return &c.HTTP.Port }, check: port,
 			doc: "Port of the HTTP listener; 0 picks a free one."},
 		{name: "korvet.http.advertised-port", def: "0",

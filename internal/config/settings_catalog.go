@@ -61,8 +61,7 @@ func catalogSettings() []setting {
 		{name: group + "serve-files", def: "auto",
 			field: func(c *Config) any { return &of(c).ServeFiles }, check: oneOf("auto", "always", "true", "false"),
 			doc: "Serves the tables' files to [engines without access to the store](../guides/engines.md#from-another-machine). " +
-				"With `auto` or `true`, an [upgraded cluster](tables.md#served-files) serves no bucket. " +
-				"`always` lifts that rule, and `false` serves no engine."},
+				"`always` is your consent where a [bucket needs it](tables.md#served-files), and `false` serves no engine."},
 		{name: group + "read-only", def: "false", field: func(c *Config) any { return &of(c).ReadOnly },
 			doc: "Refuses all engine commits through this broker."},
 		{name: group + "max-request-bytes", def: "4MB",

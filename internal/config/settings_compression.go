@@ -6,8 +6,6 @@ import "time"
 type Compression struct {
 	Codec         string // default for new topics
 	SampleRecords int    // values sampled to train a dictionary
-	SampleBytes   Bytes  // limit on the size of that sample
-	MaxBytes      Bytes  // size of a dictionary
 	Retrain       time.Duration
 }
 
@@ -26,12 +24,6 @@ func compressionSettings() []setting {
 		{name: group + "dictionary.sample-records", def: "1000",
 			field: func(c *Config) any { return &of(c).SampleRecords }, check: between(100, 100_000),
 			doc: "Number of values sampled to train a zstd dictionary."},
-		{name: group + "dictionary.sample-bytes", def: "8MB",
-			field: func(c *Config) any { return &of(c).SampleBytes }, check: between(64<<10, 256<<20),
-			doc: "Maximum sample size per topic. All topics together use at most eight times this."},
-		{name: group + "dictionary.max-bytes", def: "32KB",
-			field: func(c *Config) any { return &of(c).MaxBytes }, check: between(1024, 1<<20),
-			doc: "Maximum dictionary size. Dictionaries above 32 KiB are slower and barely compress better."},
 		{name: group + "dictionary.retrain-interval", def: "1h",
 			field: func(c *Config) any { return &of(c).Retrain }, check: atLeast(1),
 			doc: "Minimum time between a topic's dictionary trainings, including failed ones."},

@@ -11,6 +11,9 @@ const (
 	defaultMemoryBudget = 1 << 30
 	minMemoryBudget     = 128 << 20
 	tailCacheName       = "korvet.broker.tail-cache-bytes"
+
+	// ReadAheadSlot is the memory that counts as one Fetch response that was read ahead.
+	ReadAheadSlot = 2 << 20
 )
 
 // Memory is the memory budget and those shares of it that have no setting of their own.
@@ -19,8 +22,11 @@ type Memory struct {
 	Budget           Bytes
 	FetchResponses   Bytes
 	ArrivingRequests Bytes // requests below 1 MiB while they are read
+	Decompressed     Bytes // batches that wait to be appended
+	ReadAhead        Bytes // a multiple of ReadAheadSlot
 	Copying          Bytes
 	L0Uploads        Bytes
+	L0Cache          Bytes
 	CacheBorrows     bool // the batch cache may exceed its share while other memory is idle
 }
 
@@ -38,14 +44,11 @@ func memorySettings() []setting {
 var memoryShares = map[string]int64{
 	"korvet.broker.max-pending-bytes":                            math.MaxInt64,
 	"korvet.broker.resume-pending-bytes":                         math.MaxInt64,
-	"korvet.broker.max-decompressed-bytes":                       math.MaxInt32,
 	tailCacheName:                                                math.MaxInt64,
-	"korvet.broker.read-ahead-answers":                           10_000,
 	"korvet.broker.remote-log-index-file-cache-total-size-bytes": math.MaxInt64,
 	"korvet.storage.remote.read-cache-bytes":                     math.MaxInt64,
 	"korvet.storage.remote.iceberg.metadata-cache-bytes":         math.MaxInt64,
 	"korvet.storage.remote.catalog.compare-bytes":                64 << 30,
-	"korvet.storage.shared.cache-bytes":                          1 << 40,
 	"korvet.storage.worker.compaction.memory-bytes":              1 << 40,
 	sqlMemoryName:     1 << 40,
 	sqlResultName:     64 << 20,
@@ -58,8 +61,12 @@ func (c *Config) divideMemory(chosen map[string]entry, values *Values) {
 	scale := func(n int64) int64 { return n * int64(m.Budget>>20) / (defaultMemoryBudget >> 20) }
 	m.FetchResponses = Bytes(scale(128 << 20))
 	m.ArrivingRequests = Bytes(scale(44 << 20))
+	m.Decompressed = Bytes(min(scale(64<<20), math.MaxInt32))
+	m.ReadAhead = Bytes(min(scale(16), 10_000) * ReadAheadSlot)
 	m.Copying = Bytes(scale(128 << 20))
 	m.L0Uploads = Bytes(scale(32 << 20))
+	m.L0Cache = Bytes(scale(48 << 20))
+
 	_, cacheFixed := chosen[tailCacheName]
 	m.CacheBorrows = !cacheFixed
 	if m.Budget == defaultMemoryBudget {
@@ -79,14 +86,13 @@ func (c *Config) divideMemory(chosen map[string]entry, values *Values) {
 
 // MemoryTotal is the sum of all shares. It equals the budget unless shares were set explicitly.
 func (c *Config) MemoryTotal() Bytes {
-	const readAheadSlot = 2 << 20
 	m := &c.Memory
 	b := &c.Broker
 	r := &c.Storage.Remote
 	var total Bytes
 	for _, share := range []Bytes{
-		m.FetchResponses, m.ArrivingRequests, m.Copying, m.L0Uploads, c.Storage.Shared.CacheBytes,
-		b.MaxPendingBytes, b.MaxDecompressedBytes, b.TailCacheBytes, Bytes(b.ReadAheadAnswers) * readAheadSlot,
+		m.FetchResponses, m.ArrivingRequests, m.Decompressed, m.ReadAhead, m.Copying, m.L0Uploads, m.L0Cache,
+		b.MaxPendingBytes, b.TailCacheBytes,
 		r.IndexCache, r.ReadCache, r.Metadata, r.Catalog.CompareBytes, c.Storage.Worker.CompactionBytes,
 	} {
 		total += min(share, 1<<50) // the sum of unlimited shares must not overflow

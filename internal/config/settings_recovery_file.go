@@ -1,10 +1,6 @@
 package config
 
-import (
-	"time"
-
-	"github.com/korvet-io/korvet/internal/config/renamed"
-)
+import "time"
 
 // RecoveryFile holds the settings of the file in the object store from which korvet recover rebuilds Redis.
 type RecoveryFile struct {
@@ -17,7 +13,7 @@ const minRecoveryKey = 32
 
 func recoveryFileSettings() []setting {
 	of := func(c *Config) *RecoveryFile { return &c.Storage.Remote.RecoveryFile }
-	const group = renamed.RecoveryFile
+	const group = "korvet.storage.remote.recovery-file."
 	return []setting{
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
 			doc: "Writes topics, settings, ACLs, quotas and committed offsets to the " +

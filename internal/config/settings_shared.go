@@ -5,10 +5,7 @@ import "time"
 // Shared holds the settings of topics with storage.layout=shared.
 type Shared struct {
 	FlushInterval time.Duration
-	ObjectBytes   Bytes
 	InlineBytes   Bytes
-	UploadTimeout time.Duration
-	CacheBytes    Bytes
 	UploadEpoch   time.Duration
 	Grace         time.Duration
 	MaxBacklog    Bytes
@@ -22,20 +19,11 @@ func sharedSettings() []setting {
 			field: func(c *Config) any { return &of(c).FlushInterval }, check: between(1, 10_000),
 			doc: "How long batches of [shared topics](../concepts/layouts.md#the-shared-layout) are gathered into one L0 object. " +
 				"A shorter time lowers produce latency and costs more PUTs."},
-		{name: group + "object-bytes", def: "8MB",
-			field: func(c *Config) any { return &of(c).ObjectBytes }, check: between(1<<10, 256<<20),
-			doc: "Size at which an L0 object is uploaded without waiting for the flush interval."},
 		{name: group + "inline-bytes", def: "256MB",
 			field: func(c *Config) any { return &of(c).InlineBytes }, check: atLeast(0),
 			doc: "Memory of each Redis primary, and at most 40 % of its `maxmemory`, up to which shared topics store " +
 				"[small batches inline](../concepts/layouts.md#inline-batches) when waiting for uploads would limit " +
 				"their producer. 0 sends every batch to L0. Use one value for all brokers and workers."},
-		{name: group + "upload-timeout", def: "10s",
-			field: func(c *Config) any { return &of(c).UploadTimeout }, check: between(100, 600_000),
-			doc: "Timeout of the PUT of an L0 object, including retries. Its producers then get a retriable error."},
-		{name: group + "cache-bytes", def: "48MB",
-			field: func(c *Config) any { return &of(c).CacheBytes }, check: between(4<<20, 1<<40),
-			doc: "Memory for L0 objects that consumers read while they catch up."},
 		{name: group + "epoch", def: "10m",
 			field: func(c *Config) any { return &of(c).UploadEpoch }, check: between(1000, 86_400_000),
 			doc: "L0 objects uploaded within one epoch are deleted together. " +

@@ -14,7 +14,6 @@ type Streams struct {
 
 	InitialDelay       time.Duration
 	AssignmentInterval time.Duration
-	MaxSize            int
 	Tags               string // separated by commas
 }
 
@@ -53,9 +52,6 @@ func streamsSettings() []setting {
 		{name: streamsPrefix + "assignment-interval-ms", kafka: "group.streams.assignment.interval.ms", def: "1s",
 			field: func(c *Config) any { return &c.Streams.AssignmentInterval }, check: between(0, math.MaxInt32),
 			doc: "Minimum time between two assignments of a streams group."},
-		{name: streamsPrefix + "max-size", kafka: "group.streams.max.size", def: "5000",
-			field: func(c *Config) any { return &c.Streams.MaxSize }, check: between(1, math.MaxInt32),
-			doc: "Maximum members of a streams group. Further members get GROUP_MAX_SIZE_REACHED."},
 		{name: streamsPrefix + "rack-aware-assignment-tags", kafka: "group.streams.rack.aware.assignment.tags",
 			field: func(c *Config) any { return &c.Streams.Tags },
 			doc:   "Names of client tags, separated by commas, in which the copies of a task should differ."},

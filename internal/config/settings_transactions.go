@@ -9,7 +9,6 @@ import (
 type Transactions struct {
 	MaxTimeout   time.Duration
 	IDExpiration time.Duration
-	ScanInterval time.Duration
 	MaxIDs       int
 	MaxOpen      int
 }
@@ -22,11 +21,6 @@ func transactionSettings() []setting {
 		{name: "korvet.broker.transactional-id-expiration-ms", kafka: "transactional.id.expiration.ms", def: "7d",
 			field: func(c *Config) any { return &c.Transactions.IDExpiration }, check: between(1, math.MaxInt32),
 			doc: "Time without a transaction after which a transactional id is deleted."},
-		{name: "korvet.broker.transaction-cleanup-interval-ms",
-			kafka: "transaction.abort.timed.out.transaction.cleanup.interval.ms", def: "10s",
-			field: func(c *Config) any { return &c.Transactions.ScanInterval }, check: between(1, math.MaxInt32),
-			doc: "Interval between checks for expired transactional ids and for transactions that another " +
-				"broker left open."},
 		{name: "korvet.broker.max-transactional-ids", def: "100000",
 			field: func(c *Config) any { return &c.Transactions.MaxIDs }, check: between(0, math.MaxInt32),
 			doc: "Maximum number of transactional ids in the cluster. A further one replaces an [old single-use " +

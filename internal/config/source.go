@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/config/renamed"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 )
 
@@ -84,6 +83,17 @@ func workDirIsClosed() bool {
 	return os.IsPermission(err)
 }
 
+// consoleHostsSetting is a second name of AllowedHostsSetting. It is in the files that korvet init 0.8.0 wrote.
+const consoleHostsSetting = "korvet.console.allowed-hosts"
+
+// ownName returns the name that a setting has in the table.
+func ownName(name string) string {
+	if name == consoleHostsSetting {
+		return AllowedHostsSetting
+	}
+	return name
+}
+
 // envName returns the environment variable of a setting, or the prefix of a group.
 func envName(setting string) string {
 	return strings.ToUpper(strings.NewReplacer(".", "_", "-", "_", "[", "_", "]", "").Replace(setting))
@@ -100,7 +110,7 @@ var (
 
 // parseEnv returns the KORVET_* variables, in order of their names. KORVET_TEST_* belong to korvet's own tests.
 func parseEnv(env []string) []entry {
-	names := map[string]string{}
+	names := map[string]string{envName(consoleHostsSetting): AllowedHostsSetting}
 	for _, row := range settings() {
 		names[row.envName()] = row.name
 		if row.fromFile() {
@@ -117,7 +127,7 @@ func parseEnv(env []string) []entry {
 			continue
 		}
 		e := entry{
-			name:  cmp.Or(names[renamed.Current(name)], listenerSettingOf(name), declaredSettingOf(name)),
+			name:  cmp.Or(names[name], listenerSettingOf(name), declaredSettingOf(name)),
 			shown: name, text: text, origin: "environment", env: true,
 		}
 		if m := topicEnv.FindStringSubmatch(name); m != nil {
@@ -163,7 +173,7 @@ func startsWithBool(args []string) bool {
 }
 
 func isBool(name string) bool {
-	row := rowOf(renamed.Current(name))
+	row := rowOf(name)
 	return row != nil && row.def != "" && (row.def == "true" || row.def == "false")
 }
 
@@ -171,7 +181,7 @@ func parseFlags(flags []string) []entry {
 	var entries []entry
 	for _, flag := range flags {
 		name, text, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
-		entries = append(entries, entry{name: renamed.Current(name), shown: "--" + name, text: text, origin: originFlag})
+		entries = append(entries, entry{name: ownName(name), shown: "--" + name, text: text, origin: originFlag})
 	}
 	return entries
 }

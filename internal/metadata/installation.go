@@ -25,11 +25,11 @@ var markerSetLua string
 // missing.
 type Installation struct {
 	redisconn.Installation
-	Format       int    // the storage format; only ReadInstallation sets it
-	Recovered    bool   // korvet recover began this generation
-	ShardMarkers bool   // each shard of a Redis Cluster was given a copy of the installation marker
-	ShardLost    bool   // some of those copies are missing
-	AlwaysServed Served // what the release that began the cluster serves; a recovery clears it
+	Format       int  // the storage format; only ReadInstallation sets it
+	Recovered    bool // korvet recover began this generation
+	ShardMarkers bool // each shard of a Redis Cluster was given a copy of the installation marker
+	ShardLost    bool // some of those copies are missing
+	AlwaysServed bool // the cluster has served the files of its tables from its first start
 }
 
 // Incomplete reports that Redis is empty, or has an empty shard.
@@ -56,8 +56,7 @@ func ReadInstallation(ctx context.Context, client rueidis.Client, namespace stri
 	i.ClusterID, i.Generation = f["cluster_id"], f["generation"]
 	i.Recovering = f["recovering"] != ""
 	i.Format, _ = strconv.Atoi(f["format"])
-	served, _ := strconv.Atoi(f["always_served"]) // 0 if there is none
-	i.AlwaysServed = Served(served)
+	i.AlwaysServed = f["always_served"] == servesBuckets
 	if i.ShardMarkers && !i.Recovering {
 		shards, _ := redisconn.ReadInstallations(ctx, client, redisconn.ShardMarkerKeys(namespace)...)
 		i.ShardLost = slices.ContainsFunc(shards, func(s redisconn.Installation) bool { return s != i.Installation })

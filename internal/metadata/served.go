@@ -8,16 +8,14 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// Served says from which stores a cluster may serve tables' files without surprising its operator. Each value includes
-// those before it. See docs/adr/served-tables.md#who-gets-credentials.
-type Served int
+// servesBuckets is the value of always_served in korvet:meta for a cluster that may serve the files in a bucket without
+// its operator's consent. See docs/adr/served-tables.md#who-gets-credentials.
+const servesBuckets = "2"
 
-// The values are stored in the field always_served of korvet:meta.
-const (
-	ServedNothing     Served = iota // the cluster began before 0.6.0, or was recovered
-	ServedDirectories               // it began on 0.6.0
-	ServedAllStores
-)
+// MarkAlwaysServed restores Installation.AlwaysServed.
+func (r *Restorer) MarkAlwaysServed(ctx context.Context) error {
+	return setInstallationMarker(ctx, r.Redis, metaKey(r.Namespace), "", "always_served", servesBuckets)
+}
 
 //go:embed scripts/served_secret.lua
 var servedSecretLua string

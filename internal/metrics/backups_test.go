@@ -20,15 +20,13 @@ func TestNoBackupDiffersFromUnknownBackups(t *testing.T) {
 	expectSeries(t, m, "korvet_full_backup_location_failure_timestamp_seconds", `{location="a"} 0`, `{location="b"} 200`)
 }
 
-func TestTheRecoveryFileKeepsItsFormerMetrics(t *testing.T) {
+func TestTheRecoveryFileIsDescribed(t *testing.T) {
 	m := New(full())
 	m.RecoveryFile.Written(7)
 	m.RecoveryFile.Failing(true)
 	m.RecoveryFile.Current(time.Unix(1234, 0))
 	m.RecoveryFile.last.Set(1000)
 
-	for _, prefix := range []string{"korvet_recovery_file_", "korvet_backup_"} {
-		expectSeries(t, m, prefix,
-			"failing 1", "last_success_timestamp_seconds 1234", "last_write_timestamp_seconds 1000", "size_bytes 7", "writes_total 1")
-	}
+	expectSeries(t, m, "korvet_recovery_file_",
+		"failing 1", "last_success_timestamp_seconds 1234", "last_write_timestamp_seconds 1000", "size_bytes 7", "writes_total 1")
 }

@@ -14,26 +14,17 @@ type RecoveryFile struct {
 }
 
 func newRecoveryFile(r *registry) *RecoveryFile {
-	names := rename{current: "korvet_recovery_file_", former: "korvet_backup_"}
-	gauge := func(name, help string) *prometheus.GaugeVec {
-		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, nil)
-		r.registerRenamed(names, definition{name: name, kind: "gauge", help: help}, v)
-		return v
-	}
-
-	writes := definition{name: "writes_total", kind: "counter", help: "Recovery files that this process has written."}
-	f := &RecoveryFile{
-		writes: prometheus.NewCounter(prometheus.CounterOpts{Name: writes.name, Help: writes.help}),
-		bytes:  gauge("size_bytes", "Size of the last recovery file that this process wrote.").WithLabelValues(),
-		last: gauge("last_write_timestamp_seconds",
+	const prefix = "korvet_recovery_file_"
+	return &RecoveryFile{
+		writes: r.counter(prefix+"writes_total", "Recovery files that this process has written.").WithLabelValues(),
+		bytes:  r.gauge(prefix+"size_bytes", "Size of the last recovery file that this process wrote.").WithLabelValues(),
+		last: r.gauge(prefix+"last_write_timestamp_seconds",
 			"When this process last wrote a recovery file. An idle cluster writes none.").WithLabelValues(),
-		failing: gauge("failing", "1 while this process should write the recovery file and cannot.").WithLabelValues(),
-		success: gauge("last_success_timestamp_seconds",
+		failing: r.gauge(prefix+"failing", "1 while this process should write the recovery file and cannot.").WithLabelValues(),
+		success: r.gauge(prefix+"last_success_timestamp_seconds",
 			"When this process last wrote the recovery file or found it up to date, or 0. Every storage worker that has "+
 				"the file enabled reports it, but only one writes, so aggregate it with max."),
 	}
-	r.registerRenamed(names, writes, f.writes)
-	return f
 }
 
 // Enabled records that some process of the cluster should write the file.

@@ -60,19 +60,6 @@ func (r *registry) histogram(name, help string, buckets []float64, labels ...str
 	return v
 }
 
-// rename is the prefix that some metrics have, and the one that they had in earlier releases.
-type rename struct{ current, former string }
-
-// registerRenamed exports a collector, whose name lacks the prefix, under both names, so that existing rules keep working.
-func (r *registry) registerRenamed(prefixes rename, d definition, c prometheus.Collector) {
-	current := prefixes.current + d.name
-	r.define(d.kind, current, d.help, d.labels)
-	r.define(d.kind, prefixes.former+d.name, "The former name of `"+current+"`.", d.labels)
-
-	prometheus.WrapRegistererWithPrefix(prefixes.current, r).MustRegister(c)
-	prometheus.WrapRegistererWithPrefix(prefixes.former, r).MustRegister(c)
-}
-
 func observe(o prometheus.Observer, took time.Duration) { o.Observe(took.Seconds()) }
 
 func number(b bool) float64 {

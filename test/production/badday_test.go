@@ -135,7 +135,7 @@ func (d *badDay) offsets(list func(context.Context, ...string) (kadm.ListedOffse
 // awaitBackupAndCopy waits until the backup has the stopped groups' commits, and the table of orders has passed them.
 // Both must go on while Redis is full.
 func (d *badDay) awaitBackupAndCopy() {
-	backups := func() float64 { return d.Metric("korvet_backup_writes_total") }
+	backups := func() float64 { return d.Metric("korvet_recovery_file_writes_total") }
 	before := backups() // the next one may have begun before the last commit
 	d.await("two backups", func() bool { return backups() >= before+2 })
 	for p, offset := range d.billing.committed() {

@@ -159,7 +159,7 @@ func (r *historyRig) outlivesTheLogAndRedis() {
 
 func TestHistoryOutlivesTheLogAndRedis(t *testing.T) {
 	startHistoryRig(t, "--korvet.storage.worker.tick-interval=500ms", "--korvet.storage.worker.lease-duration=5s",
-		"--korvet.storage.remote.backup.interval=1s").outlivesTheLogAndRedis()
+		"--korvet.storage.remote.recovery-file.interval=1s").outlivesTheLogAndRedis()
 }
 
 func TestHistoryWithDefaultSettings(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	quickBackup = "--korvet.storage.remote.backup.interval=200ms"
+	quickBackup = "--korvet.storage.remote.recovery-file.interval=200ms"
 	recoverCure = "run korvet recover"
 )
 

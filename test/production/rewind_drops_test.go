@@ -23,7 +23,7 @@ import (
 
 const (
 	// noRecoveryFile stands for a power failure that comes before the next recovery file.
-	noRecoveryFile = "--korvet.storage.remote.backup.enabled=false"
+	noRecoveryFile = "--korvet.storage.remote.recovery-file.enabled=false"
 	quickWorker    = "--korvet.storage.worker.tick-interval=1s"
 )
 
@@ -172,7 +172,7 @@ func TestALogForgetsItsDeletedTableIfOnlyItsOwnRedisIsRewound(t *testing.T) {
 }
 
 func TestASharedLogSkipsDeletedRecordsWhoseObjectsWereCollected(t *testing.T) {
-	r := startRewindRig(t, harness.Profile{Args: []string{"--korvet.storage.remote.backup.interval=1s"}})
+	r := startRewindRig(t, harness.Profile{Args: []string{"--korvet.storage.remote.recovery-file.interval=1s"}})
 	job := r.topic("shared", 1, tierOn, "storage.layout=shared")
 	r.Redis.Do("SAVE")
 	r.deleteRecords("shared", 50)

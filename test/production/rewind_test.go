@@ -165,7 +165,7 @@ func TestTopicsOutliveARewindOfRedis(t *testing.T) {
 		"running brokers": {}, "restarted brokers": {restart: true}, "no backup": {restart: true, noBackup: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			args := []string{fmt.Sprint("--korvet.storage.remote.backup.enabled=", !c.noBackup)}
+			args := []string{fmt.Sprint("--korvet.storage.remote.recovery-file.enabled=", !c.noBackup)}
 			if c.noBackup { // changed settings reach a table at the worker's tick
 				args = append(args, "--korvet.storage.worker.tick-interval=1s")
 			}

@@ -52,7 +52,7 @@ func TestEnginesReadADirectoryThroughTheBroker(t *testing.T) {
 	w.readsServedTables(t, engines(t, servedBy(t, w.broker, dir)), local)
 }
 
-// An engine with the bucket's keys writes through /iceberg/remote, as it could with 0.6.0.
+// An engine with the bucket's keys writes through /iceberg/remote.
 func TestEnginesReadABucketThroughTheBroker(t *testing.T) {
 	const vended = "--korvet.storage.remote.catalog.vended."
 	server := storetest.Start(t)

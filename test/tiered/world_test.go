@@ -48,7 +48,7 @@ func onS3(s *storetest.Server, endpoint string) place {
 // quick makes the storage worker tick often.
 var quick = []string{
 	"--korvet.storage.worker.tick-interval=300ms", "--korvet.storage.worker.lease-duration=2s",
-	"--korvet.storage.remote.backup.interval=300ms",
+	"--korvet.storage.remote.recovery-file.interval=300ms",
 }
 
 // world is a broker with a remote tier.

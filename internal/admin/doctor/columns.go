@@ -101,8 +101,7 @@ func gapFindings(topic *metadata.Topic, gaps inspect.ColumnGaps) (findings []Fin
 	check := Check{Area: "columns", Subject: topic.Name}
 	if len(gaps.Incomplete) > 0 {
 		findings = append(findings, check.Warn("these columns lack the values of some rows: "+firstNames(gaps.Incomplete),
-			"wait for the backfill, which 'korvet tables describe' shows; if the topic's format was removed, "+
-				"only a storage worker of version 0.6.0 or later does it"))
+			"wait for the backfill, which 'korvet tables describe' shows"))
 	}
 
 	_, chosen := topic.Configs["remote.storage.iceberg.value.format"]

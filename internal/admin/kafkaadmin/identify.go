@@ -36,7 +36,7 @@ func identify(ctx context.Context, seed *kgo.Broker) (broker reportwire.Broker, 
 		return broker, nil
 	}
 
-	// Apache Kafka and korvet before 0.8.0 ignore or refuse that request.
+	// Other Kafka brokers ignore or refuse that request.
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{}
 	resp, err := req.RequestWith(ctx, seed)

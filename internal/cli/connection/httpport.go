@@ -30,6 +30,7 @@ type HTTPPort struct {
 
 	broker    namedBroker
 	brokerErr error // why the broker could not be asked
+	untold    bool  // neither the user nor the broker has named the port
 
 	mu    sync.Mutex
 	found *url.URL
@@ -54,11 +55,17 @@ func (f *Flags) LocateHTTP(ctx context.Context, e *process.Env, flag, value stri
 	}
 
 	p.broker, p.brokerErr = f.askBroker(ctx)
-	if !given && p.broker.HTTP.Port != 0 {
-		// The default port stays as the last resort, because a container or a proxy may publish the listener there.
-		told := listenerURLs(p.broker.HTTP, location.HostOf(p.broker.address), f.Protocol.TLS)
-		p.candidates = appendNew(told, address)
+	if given || p.brokerErr != nil {
+		return p, nil
 	}
+	if p.broker.HTTP.Port == 0 {
+		p.untold = true
+		return p, nil
+	}
+
+	// The default port stays as the last resort, because a container or a proxy may publish the listener there.
+	told := listenerURLs(p.broker.HTTP, location.HostOf(p.broker.address), f.Protocol.TLS)
+	p.candidates = appendNew(told, address)
 	return p, nil
 }
 
@@ -101,6 +108,9 @@ func (p *HTTPPort) Find(ctx context.Context) (*url.URL, error) {
 	defer p.mu.Unlock()
 	if p.found != nil {
 		return p.found, nil
+	}
+	if p.untold {
+		return nil, fmt.Errorf("%s does not say where its HTTP port is: name it with %s", p.connection.Bootstrap, p.flag)
 	}
 
 	var failure error
@@ -159,8 +169,8 @@ func (p *HTTPPort) explain(err error) error {
 		return err
 	case p.brokerErr != nil:
 		return fmt.Errorf("%w (the broker cannot be asked for its HTTP port: %v)", err, p.brokerErr)
-	case listener.Port == 0:
-		return fmt.Errorf("%w (only korvet 0.8.0 and later say where their HTTP port is)", err)
+	case listener.Port == 0: // the address was given, and the broker says nothing about it
+		return err
 	case isOutOfReach(listener, tried.Hostname()):
 		return fmt.Errorf("%w (the broker's korvet.http.host is %q)", err, listener.Host)
 	case !listener.TLS && tried.Scheme == "https":

@@ -3,7 +3,6 @@
 package demo
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -179,7 +178,7 @@ func (r *run) prepare(ctx context.Context, admin *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	if cmp.Or(current[layoutSetting], "record") != r.opt.Layout { // an older broker on the same Redis lacks the setting
+	if current[layoutSetting] != r.opt.Layout {
 		if err := alter(ctx, admin, Topic,
 			kadm.AlterConfig{Op: kadm.SetConfig, Name: layoutSetting, Value: &r.opt.Layout}); err != nil {
 			return fmt.Errorf("set the layout of topic %s: %w", Topic, err)

@@ -33,7 +33,7 @@ func (c *Catalog) CheckQueryAPI(ctx context.Context) error {
 	var status struct{ Reason string }
 	err := c.callQueryAPI(ctx, http.MethodGet, nil, &status)
 	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusNotFound {
-		return errors.New("its console is off, or it is older than 0.7.0")
+		return errors.New("its console is off")
 	}
 	if status.Reason != "" {
 		return errors.New(status.Reason)

@@ -32,10 +32,7 @@ type chooser struct {
 
 // RoundTrip implements http.RoundTripper for requests below the catalog's URL.
 func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
-	switch {
-	case c.servedDirectory.Load():
-		return c.ask(endpoint.RemoteCatalog, r)
-	case c.servedHDFS.Load(), c.servedBucket.Load() && !c.hasKeys():
+	if c.servedDirectory.Load() || c.servedHDFS.Load() || (c.servedBucket.Load() && !c.hasKeys()) {
 		return c.ask(endpoint.ServedCatalog, r)
 	}
 
@@ -58,7 +55,7 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 		c.servedHDFS.Store(true)
 		return c.ask(endpoint.ServedCatalog, r)
 	case inDirectory && isOutOfReach(name):
-		return c.loadFromDirectory(r, response)
+		return c.loadFromDirectory(r)
 	case needsKeys && !c.hasKeys():
 		return c.loadFromBucket(r, response)
 	}
@@ -86,28 +83,23 @@ func (c *chooser) loadFromBucket(r *http.Request, ordinary *http.Response) (*htt
 	return served, nil
 }
 
-// explainRefusal closes a response of the served catalog. An older broker's 404 needs no warning.
+// explainRefusal closes a response of the served catalog.
 func (c *chooser) explainRefusal(served *http.Response) {
 	body, _ := peekBody(served)
 	message := catalogrelay.ErrorMessage(body)
 
-	if served.StatusCode != http.StatusNotFound && message != "" {
+	if message != "" {
 		c.warned.Do(func() { c.warn("DuckDB reads the bucket itself, and may need keys: " + message) })
 	}
 }
 
-// loadFromDirectory uses the remote catalog, which a broker of 0.6.0 has too.
-func (c *chooser) loadFromDirectory(r *http.Request, ordinary *http.Response) (*http.Response, error) {
-	served, err := c.ask(endpoint.RemoteCatalog, r)
+// loadFromDirectory returns the served catalog's response, also if that is a refusal, because DuckDB has no other way.
+func (c *chooser) loadFromDirectory(r *http.Request) (*http.Response, error) {
+	served, err := c.ask(endpoint.ServedCatalog, r)
 	if err != nil {
 		return nil, err
 	}
-	if served.StatusCode == http.StatusNotFound {
-		_ = served.Body.Close()
-		c.warn("the tables are in a directory that cannot be read from here, and the broker does not serve it: " +
-			"upgrade the broker, or run the query on its machine")
-		return ordinary, nil
-	}
+
 	c.servedDirectory.Store(served.StatusCode == http.StatusOK)
 	return served, nil
 }

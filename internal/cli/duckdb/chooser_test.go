@@ -25,21 +25,19 @@ func respond(status int, body string) *http.Response {
 	return w.Result()
 }
 
-func TestRemoteCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
+func TestServedCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
 	missing := "file://" + t.TempDir() + "/v1.metadata.json"
 	for name, c := range map[string]struct {
 		location     string
 		remoteStatus int
 		want         string // what two loads cause
 	}{
-		"a readable file":          {"file://" + os.DevNull, 200, "local local"},
-		"a bucket":                 {"s3://lake/v1.metadata.json", 200, "local served served"},
-		"a bucket with keys":       {"s3://own/v1.metadata.json", 200, "local local"},
-		"an older broker's bucket": {"s3://lake/v1.metadata.json", 404, "local served local served"},
-		"an upgraded bucket":       {"gs://lake/v1.metadata.json", 403, "local served ping served served"},
-		"a missing file":           {missing, 200, "local remote remote"},
-		"an older broker":          {missing, 404, "local remote warning local remote warning"},
-		"an upgraded cluster":      {missing, 403, "local remote ping remote remote"},
+		"a readable file":     {"file://" + os.DevNull, 200, "local local"},
+		"a bucket":            {"s3://lake/v1.metadata.json", 200, "local served served"},
+		"a bucket with keys":  {"s3://own/v1.metadata.json", 200, "local local"},
+		"a refused bucket":    {"gs://lake/v1.metadata.json", 403, "local served ping served served"},
+		"a missing file":      {missing, 200, "local served served"},
+		"a refused directory": {missing, 403, "local served ping served served"},
 	} {
 		var events []string
 		broker := transportFunc(func(r *http.Request) (*http.Response, error) {

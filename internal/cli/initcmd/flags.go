@@ -11,7 +11,6 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/cli/prompt"
 	"github.com/korvet-io/korvet/internal/cli/usage"
-	"github.com/korvet-io/korvet/internal/config/renamed"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/setup"
 )
@@ -144,7 +143,6 @@ func (f *initFlags) settings(e *process.Env) (settings []setup.Setting, _ error)
 
 	for _, flag := range e.Settings {
 		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
-		name = renamed.Current(name)
 		ownedByInit := strings.HasPrefix(name, "korvet.topics") || name == "korvet.relative-to-file"
 		differsByMachine := slices.Contains([]string{"korvet.broker.id", "korvet.broker.advertised-host"}, name)
 		if ownedByInit || (differsByMachine && f.kind == setup.Cluster) {

@@ -18,8 +18,6 @@ import (
 // recovered is the output of korvet recover.
 type recovered struct {
 	*recovery.Plan
-	// RecoveryFile repeats Plan.Backup under its plain name.
-	RecoveryFile *recovery.Backup `json:"recovery_file"`
 
 	DryRun bool `json:"dry_run"`
 	Done   bool `json:"done"`

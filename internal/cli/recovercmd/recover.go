@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
@@ -51,18 +50,9 @@ Records that were not copied to a table cannot be restored. See 'korvet docs gui
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be done")
 	flags.StringVar(&f.backup, "recovery-file", "",
 		"`URL` of the recovery file to use, also if Redis is not empty (default: the newest)")
-	flags.SetNormalizeFunc(recoverFlagName)
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 10*time.Minute, "time limit of the command")
 	return cmd
-}
-
-// recoverFlagName makes --backup, the name in releases up to 0.6.0, an alias of --recovery-file.
-func recoverFlagName(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-	if name == "backup" {
-		return "recovery-file"
-	}
-	return pflag.NormalizedName(name)
 }
 
 func (f *recoverFlags) run(ctx context.Context, e *process.Env) error {
@@ -85,7 +75,7 @@ func (f *recoverFlags) run(ctx context.Context, e *process.Env) error {
 	if plan == nil || failed {
 		return errors.Join(err, repairreport.Err(damaged))
 	}
-	out := recovered{Plan: plan, RecoveryFile: plan.Backup, DryRun: f.dryRun, Done: err == nil && !f.dryRun, Damaged: damaged}
+	out := recovered{Plan: plan, DryRun: f.dryRun, Done: err == nil && !f.dryRun, Damaged: damaged}
 	err = errors.Join(err, repairreport.Err(damaged))
 	if f.json {
 		return errors.Join(err, output.JSON(e.Out, out))

@@ -5,7 +5,6 @@ package tablecheck
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"github.com/apache/iceberg-go"
@@ -112,14 +111,14 @@ func (t *Table) refresh() {
 }
 
 // ReadExisting adds the columns that the table has, and those that it will get from the records which are not yet copied.
-// A broker that cannot report its columns leaves only the records to go by. Call it before Add.
+// Call it before Add.
 func (t *Table) ReadExisting(ctx context.Context, client *kgo.Client) error {
 	var report reportwire.Columns
 	err := kafkaadmin.ReadReport(ctx, client, reportwire.ColumnsPrefix+t.topic.Name, &report)
 	if err == nil {
 		err = t.useReport(report)
 	}
-	if err != nil && !errors.Is(err, kafkaadmin.ErrNoReport) {
+	if err != nil {
 		return err
 	}
 

@@ -28,7 +28,7 @@ import (
 // rewriteStallsAfter is how long a rewrite may replace no file before the command says where to look for the cause.
 const rewriteStallsAfter = 5 * time.Minute
 
-const stalledRewriteAdvice = "a rewrite needs a storage worker of version 0.7.0 or later, and waits while the disk " +
+const stalledRewriteAdvice = "a rewrite needs a storage worker, and waits while the disk " +
 	"is low or merges are paused; the worker's log names a file that it cannot read or a column that it cannot " +
 	"cluster by; after 'korvet tables move', repeat the command with the new settings"
 
@@ -52,7 +52,7 @@ func newRewrite(e *process.Env) *cobra.Command {
 		Use:   "rewrite TOPIC",
 		Short: "Write a table's data files again, for faster queries",
 		Long: `Write all of a table's data files again, in the current encoding and without their deleted rows.
-That speeds up queries on files of korvet 0.6.0 and earlier, and on compacted topics. The rows stay the same.
+That speeds up queries on compacted topics, and on tables with many deleted rows. The rows stay the same.
 The store needs room for a second copy of the table until its snapshots expire, by default for six days.
 
 A storage worker does the work, and continues if the command is interrupted. Repeat the command to wait for it.` +

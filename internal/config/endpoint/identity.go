@@ -49,7 +49,7 @@ func (i Identity) Compare(other Identity) Relation {
 	case i.Redis != "" && other.Redis != "":
 		return Same
 
-	// A provider may hide the run id, and a broker gives none if it is older than 0.8.0 or has lost contact with Redis.
+	// A provider may hide the run id, and a broker gives none if it has lost contact with Redis.
 	// A copy must still advertise addresses of its own, or no client could use it.
 	case len(i.Brokers) == 0 || len(other.Brokers) == 0:
 		return SameOrCopy

@@ -63,10 +63,7 @@ const pinnedSection = "## Settings without effect\n\n" +
 	"`remote.storage.iceberg.column.prefix` and `remote.storage.iceberg.retention.ms`. They are reported " +
 	"as defaults, and stay when a change omits or deletes them. A [protected](storage.md#protected-topics) topic " +
 	"also has its retention and cleanup policy pinned. Recovery files, tables and " +
-	"[copies](../guides/copying.md) keep their values.\n\n" +
-	"Versions before 0.6.0 did not record who chose a value. On their topics, it counts as pinned if korvet would " +
-	"choose it today, or if it is the codec `none`. To correct that, set the value, which makes it the topic's own, " +
-	"or delete a codec, which pins it.\n"
+	"[copies](../guides/copying.md) keep their values.\n"
 
 func renderPage() string {
 	var kafkas, own strings.Builder

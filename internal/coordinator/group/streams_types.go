@@ -12,7 +12,7 @@ type StreamsSettings struct {
 	Heartbeat          time.Duration // group.streams.heartbeat.interval.ms
 	InitialDelay       time.Duration // group.streams.initial.rebalance.delay.ms
 	AssignmentInterval time.Duration // group.streams.assignment.interval.ms
-	MaxSize            int           // group.streams.max.size
+	MaxSize            int           // group.max.size
 	streams.Rules
 }
 

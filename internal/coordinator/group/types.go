@@ -15,7 +15,7 @@ type Settings struct {
 
 	ConsumerSession   time.Duration // group.consumer.session.timeout.ms
 	ConsumerHeartbeat time.Duration // group.consumer.heartbeat.interval.ms
-	ConsumerMaxSize   int           // group.consumer.max.size
+	ConsumerMaxSize   int           // group.max.size
 	Assignors         []string      // group.consumer.assignors; the first is the default
 	Migration         Migration     // group.consumer.migration.policy
 	// AssignmentInterval is the minimum time between two target assignments of a consumer group, so that a burst of

@@ -13,8 +13,8 @@ import (
 type Settings struct {
 	Group         group.Settings
 	Retention     time.Duration // offsets.retention.minutes: for offsets that no member uses any more
-	CheckInterval time.Duration // offsets.retention.check.interval.ms
-	CommitTimeout time.Duration // offsets.commit.timeout.ms; 0 waits indefinitely
+	CheckInterval time.Duration // between checks for expired offsets
+	CommitTimeout time.Duration // after which a pending commit fails, so that it does not block heartbeats; 0 waits indefinitely
 	MirrorEvery   time.Duration // how often commits are mirrored to native stream groups; 0: never
 	LoadParallel  int           // groups that are loaded at once when the broker starts
 }

@@ -48,7 +48,7 @@ func (e *entry) checkPartitions(m group.MemberRef, offsets []Offset) error {
 }
 
 // errCommitTimeout is the error of a commit that the store did not confirm in time. It may still be stored.
-var errCommitTimeout = fmt.Errorf("%w: not stored within offsets.commit.timeout.ms", group.ErrCoordinatorUnavailable)
+var errCommitTimeout = fmt.Errorf("%w: not stored in time", group.ErrCoordinatorUnavailable)
 
 // withCommitDeadline returns an op callback that calls done exactly once: with the outcome, or with errCommitTimeout.
 func (e *entry) withCommitDeadline(done func(error)) func(*entry, error) {

@@ -24,7 +24,7 @@ type Settings struct {
 	RedisTimeout time.Duration // of one command
 	MaxTimeout   time.Duration // transaction.max.timeout.ms
 	IDExpiration time.Duration // transactional.id.expiration.ms
-	ScanInterval time.Duration // transaction.abort.timed.out.transaction.cleanup.interval.ms
+	ScanInterval time.Duration // between checks for expired ids, and for transactions that another broker left open
 	MaxIDs       int           // in the whole cluster
 	MaxOpen      int           // in the whole cluster
 }

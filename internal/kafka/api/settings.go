@@ -45,7 +45,7 @@ type Settings struct {
 func NewSettings(c *config.Config) Settings {
 	return Settings{
 		MaxControlRequestBytes: int(c.Broker.MaxControlRequestBytes),
-		MaxDecompressedBytes:   int(c.Broker.MaxDecompressedBytes),
+		MaxDecompressedBytes:   int(c.Memory.Decompressed),
 		Batches:                batchlimit.NewSettings(c),
 		RetryOrderBytes:        max(int(c.Broker.MaxPendingBytes/4), minRetryOrderBytes),
 		ExplicitProduceTimeout: c.Broker.ExplicitProduceTimeout,

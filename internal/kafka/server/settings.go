@@ -47,7 +47,7 @@ func NewSettings(c *config.Config) Settings {
 		ResumePendingBytes:  int64(c.Broker.ResumePendingBytes),
 		MaxArrivingBytes:    int(c.Memory.ArrivingRequests),
 		LoginPoolBytes:      8 << 20,
-		MaxInFlight:         c.Broker.MaxInFlightRequests,
+		MaxInFlight:         64,
 		MaxUnsentBytes:      1 << 20,
 		MaxConnections:      c.Broker.MaxConnections,
 		MaxConnectionsPerIP: c.Broker.MaxConnectionsPerIP,

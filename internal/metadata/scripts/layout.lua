@@ -7,7 +7,7 @@ if redis.call('EXISTS', KEYS[1]) == 0 then
   redis.call('HDEL', KEYS[1], ':') -- after this write a full Redis accepts the next one
   redis.call('HSET', KEYS[1], 'format', ARGV[1], 'cluster_id', ARGV[2], 'created_by', ARGV[3])
   if ARGV[4] == 'new' then
-    redis.call('HSET', KEYS[1], 'always_served', '2') -- ServedAllStores
+    redis.call('HSET', KEYS[1], 'always_served', '2') -- servesBuckets
   end
 end
 local f = redis.call('HMGET', KEYS[1], 'format', 'cluster_id', 'recovering')

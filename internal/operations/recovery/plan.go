@@ -29,7 +29,7 @@ type Plan struct {
 	Left   []Left  `json:"left"` // tables that are not restored
 	// Cluster is the id of the cluster that Redis belongs to. If it is empty, the recovery assigns one.
 	Cluster string  `json:"cluster,omitempty"`
-	Backup  *Backup `json:"backup"` // nil if there is none
+	Backup  *Backup `json:"recovery_file"` // nil if there is none
 	Hashes  []Hash  `json:"hashes"`
 	Groups  []Group `json:"groups"`
 	// NotRestored describes state that is permanently lost or needs a manual step.

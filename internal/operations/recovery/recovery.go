@@ -281,6 +281,9 @@ func (p *Plan) phases(namespace string, t Target) [][]sequence {
 	begin = append(begin, func(ctx context.Context) error {
 		return leases.Store{Client: t.Messages.Client}.RestoreLease(ctx, leases.Key(namespace), p.fence())
 	})
+	if p.state != nil && p.state.AlwaysServed {
+		begin = append(begin, t.Metadata.MarkAlwaysServed)
+	}
 	if len(p.schemaTexts) > 0 {
 		begin = append(begin, func(ctx context.Context) error { return p.restoreSchemaTexts(ctx, t.backupRedis()) })
 	}

@@ -62,8 +62,8 @@ func NewSettings(c *config.Config) Settings {
 	return Settings{
 		Namespace:     c.Namespace,
 		SampleRecords: c.Storage.Compression.SampleRecords,
-		SampleBytes:   int(c.Storage.Compression.SampleBytes),
-		MaxBytes:      int(c.Storage.Compression.MaxBytes),
+		SampleBytes:   8 << 20,
+		MaxBytes:      32 << 10, // larger dictionaries are slower, and barely compress better
 		Retrain:       c.Storage.Compression.Retrain,
 		Poll:          pollInterval,
 		ClockIDs:      c.Messages.Cluster,

@@ -61,7 +61,7 @@ type Options struct {
 	SQL      *engine.Engine
 	Postgres PostgresPort
 	// RefuseSQL returns why the settings allow a user no queries, or nil.
-	RefuseSQL func(ctx context.Context, isLocal bool) error
+	RefuseSQL func(isLocal bool) error
 
 	Access  func(context.Context) (acl.Access, error)
 	Cluster func() *Cluster // returns nil until Redis was reached

@@ -76,7 +76,7 @@ func sqlRoutes() []route {
 
 func getSQL(q *request) (sqlStatus, error) {
 	status := sqlStatus{Namespace: q.opt.SQL.Namespace(), Limits: q.opt.SQL.Limits(), PostgresURL: q.postgresURL()}
-	if err := q.opt.RefuseSQL(q.ctx, isLocal(q.http)); err != nil {
+	if err := q.opt.RefuseSQL(isLocal(q.http)); err != nil {
 		status.Reason = err.Error()
 	} else if err := q.opt.SQL.CheckInstalled(); err != nil {
 		status.Reason = err.Error() + " on the broker's machine"

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/config/renamed"
 	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
@@ -149,9 +148,11 @@ func decodeManifest(encoded []byte) (*Manifest, error) {
 		return nil, fmt.Errorf("%w: %v", ErrDamaged, err)
 	}
 
+	// Backups of releases up to 0.7.0 have the recovery file's settings under other names.
+	names := strings.NewReplacer("korvet.storage.remote.backup.", "korvet.storage.remote.recovery-file.")
 	settings := map[string]string{}
 	for name, text := range m.Settings {
-		settings[renamed.Current(name)] = text
+		settings[names.Replace(name)] = text
 	}
 	m.Settings = settings
 	return m, nil

@@ -49,6 +49,8 @@ type Content struct {
 	Groups []Group            `json:"groups"`
 	// HasUsers is set if the cluster had users, whether or not they are in the backup.
 	HasUsers bool `json:"has_users,omitempty"`
+	// AlwaysServed is that of metadata.Installation.
+	AlwaysServed bool `json:"always_served,omitempty"`
 }
 
 // Empty reports that there is nothing to restore.

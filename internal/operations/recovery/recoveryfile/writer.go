@@ -36,6 +36,7 @@ var errRewound = errors.New("redis is older than the newest recovery file, which
 // Settings configure a Writer.
 type Settings struct {
 	ClusterID, Generation string // of the installation
+	AlwaysServed          bool   // of the installation
 	CreatedBy             string
 	// Interval is the time between two readings of committed offsets and log bounds.
 	Interval time.Duration
@@ -162,6 +163,7 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 	s := &State{ClusterID: w.ClusterID, Generation: w.Generation, CreatedBy: w.CreatedBy}
 	var users []Field
 	s.Content, users = w.state.content()
+	s.AlwaysServed = w.AlwaysServed
 	s.Revisions = w.state.revisions
 	s.Format = w.sources.Format()
 	s.Time, s.OffsetsTime = now.UTC(), w.state.offsetsRead.UTC()

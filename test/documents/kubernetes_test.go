@@ -66,7 +66,7 @@ func TestTheChartOnKubernetes(t *testing.T) {
 	t.Run("a Redis in the environment", func(t *testing.T) {
 		r := k.newRelease(t)
 		k.Call(t, http.MethodPost, r.path("secrets"), `{"metadata": {"name": "e"}, "stringData": {"KORVET_REDIS_URI": "redis://mine"}}`, nil)
-		r.helm("install", chart, "--set", "environmentSecret=e")
+		r.helm("install", chart, "--set", "environmentSecret=e,korvet.allow-anonymous=true")
 		checkUsesRedis(t, r, "") // the variable names it
 	})
 	named := []string{"--set", "korvet.redis.uri=redis://mine"}

@@ -47,3 +47,16 @@ func TestAnotherProgramOnTheOnlyHTTPPortIsRefused(t *testing.T) {
 		t.Errorf("with another program on the only port: %v", err)
 	}
 }
+
+func TestNoPortIsGuessedForABrokerThatNamesNone(t *testing.T) {
+	guess := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("the default port got a request for %s", r.URL)
+	}))
+	defer guess.Close()
+
+	address, _ := url.Parse(guess.URL) // it is valid
+	port := &HTTPPort{connection: &Flags{}, flag: "--catalog", candidates: []*url.URL{address}, untold: true}
+	if _, err := port.Find(t.Context()); !strings.Contains(fmt.Sprint(err), "name it with --catalog") {
+		t.Errorf("got %v", err)
+	}
+}

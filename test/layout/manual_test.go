@@ -4,6 +4,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -19,6 +20,33 @@ func TestGuidesStayShort(t *testing.T) {
 	if words == 0 || words > limit {
 		t.Errorf("the guides have %d words, at most %d are allowed: move rules and limits to the reference", words, limit)
 	}
+}
+
+func TestOnlyThePagesOnUpgradesNameEarlierReleases(t *testing.T) {
+	changelog, err := os.ReadFile(path.Join(root, "CHANGELOG.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var releases []string // the newest first
+	for _, heading := range regexp.MustCompile(`(?m)^## (\d+\.\d+\.\d+)$`).FindAllSubmatch(changelog, -1) {
+		releases = append(releases, regexp.QuoteMeta(string(heading[1])))
+	}
+	if len(releases) < 2 {
+		t.Fatalf("the changelog has only the releases %v", releases)
+	}
+
+	// A release is not part of a longer number, such as an IP address.
+	earlier := regexp.MustCompile(`(?:^|[^\d.])(` + strings.Join(releases[1:], "|") + `)\.?(?:[^\d.]|$)`)
+	onUpgrades := []string{"CHANGELOG.md", "docs/guides/upgrading.md", "docs/reference/upgrade-notes.md"}
+	walk(t, func(file, content string) {
+		if !strings.HasSuffix(file, ".md") || slices.Contains(onUpgrades, file) {
+			return
+		}
+		for _, found := range earlier.FindAllStringSubmatch(content, -1) {
+			t.Errorf("%s names the release %s: describe the present, and put the rest in the upgrade notes", file, found[1])
+		}
+	})
 }
 
 func TestUsersNeedNoInternals(t *testing.T) {

@@ -116,6 +116,9 @@ func (b *Broker) open(ctx context.Context) error {
 	b.http = &httpService{process: b.process, ports: b.ports, health: b.health, current: b.current}
 	b.http.start(b.auth)
 
+	if err := b.checkOtherMembers(ctx); err != nil {
+		return err
+	}
 	if err := b.openDataDir(ctx); err != nil {
 		return err
 	}

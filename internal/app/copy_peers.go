@@ -2,18 +2,13 @@ package app
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 )
-
-// helpingFormat: the first release that supports this storage format is also the first whose workers take tasks.
-const helpingFormat = 5
 
 // copyPeers implements copying.Peers with the workers' leases and mailboxes.
 type copyPeers struct {
@@ -33,26 +28,15 @@ func (c *copyPeers) List(ctx context.Context) (names []string, err error) {
 		return nil, nil
 	}
 	p := c.role.parts
+	p.store.Cluster.Revalidate(ctx) // A process without a broker learns of the brokers only in this way.
 	workers, nowMs, err := leases.Store{Client: p.localStore.Client}.Workers(ctx, leases.Key(p.cfg.Namespace))
 	for _, w := range workers {
 		listens := w.Buckets > 0 && w.Buckets < topicbucket.Count && w.UntilMs > nowMs
-		if listens && w.Owner != c.role.name() && c.takesTasks(ctx, w) {
+		if listens && w.Owner != c.role.name() && !c.role.absent(w.Owner) {
 			names = append(names, w.Owner)
 		}
 	}
 	return names, err
-}
-
-// takesTasks reports whether a worker's release reads a mailbox.
-func (c *copyPeers) takesTasks(ctx context.Context, w leases.Worker) bool {
-	if leases.Standalone(w.Owner) {
-		return w.NewestFormat() >= helpingFormat
-	}
-	cluster := c.role.parts.store.Cluster
-	cluster.Revalidate(ctx)
-	return slices.ContainsFunc(cluster.Nodes(), func(n metadata.Node) bool {
-		return ownerName(n) == w.Owner && n.MaxFormat >= helpingFormat
-	})
 }
 
 func (c *copyPeers) Call(

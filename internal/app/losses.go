@@ -19,10 +19,6 @@ import (
 // lossInterval is how often a broker looks for a new Redis server, and stores the losses that it has found.
 const lossInterval = 500 * time.Millisecond
 
-// countingFormat is the newest storage format of the first version that raises the replication counter. Older brokers
-// set it to 1, which looks like a rewind.
-const countingFormat = 4
-
 // lossRecorder has partitions repaired after Redis has changed, and stores what is lost. It is safe for concurrent use.
 type lossRecorder struct {
 	log *slog.Logger
@@ -79,9 +75,6 @@ func (r *lossRecorder) redisRewound(address string, server redisio.Identity) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, known := r.rewinds[loss.ID]; known || store == nil {
-		return
-	}
-	if slices.ContainsFunc(store.Cluster.Nodes(), func(n metadata.Node) bool { return n.MaxFormat < countingFormat }) {
 		return
 	}
 	r.log.Warn("Redis went back in time: its new primary lacks writes that were confirmed", "redis", address)

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// epochPrefix begins the last line of a lock file. Older versions take the line for the name of a stopped broker.
+// epochPrefix begins the last line of a lock file.
 const epochPrefix = "epoch="
 
 // savedEpoch implements partition.EpochMemory in a lock file. It does not sync the file: by the time a machine has

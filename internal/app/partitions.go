@@ -76,15 +76,8 @@ func (c partitionCluster) PlacedOn(ref partition.Ref) string {
 	return ownerName(nodes[i])
 }
 
-// assignedEpochsFormat is the first storage format whose brokers serve and name assigned leader epochs.
-const assignedEpochsFormat = 5
-
 // AssignsEpochs is false on a broker that is cut off, because it only guesses at placement.
-func (c partitionCluster) AssignsEpochs() bool {
-	cluster := c.store.Cluster
-	tooOld := func(n metadata.Node) bool { return n.MaxFormat < assignedEpochsFormat && n.ID != cluster.Self().ID }
-	return !cluster.CutOff() && !slices.ContainsFunc(cluster.Nodes(), tooOld)
-}
+func (c partitionCluster) AssignsEpochs() bool { return !c.store.Cluster.CutOff() }
 
 func (c partitionCluster) OwnerDead(owner string) bool { return c.owner.isGone(owner) }
 

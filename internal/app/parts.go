@@ -124,6 +124,9 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err := check.checkAtStart(ctx, p.redis, "metadata"); err != nil {
 		return err
 	}
+	if err := p.raiseOldFormat(ctx); err != nil {
+		return err
+	}
 	metadataOptions := p.metadataOptions(schema, listeners)
 	metadataOptions.OnStandby = p.onStandby
 	metadataOptions.LosslessFailover = p.cfg.Redis.Peers.Enabled()

@@ -7,13 +7,14 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/internal/peers/election"
 )
 
 // joinPeers connects the process to the replicated cluster that its settings name.
 func (b *Broker) joinPeers(ctx context.Context) (err error) {
 	o := datadir.PeerOptions{
-		Child: b.child, Labels: map[string]string{"version": b.opt.Version}, Log: b.log.With(componentKey, "peers"),
+		Child: b.child, Labels: map[string]string{peers.VersionLabel: b.opt.Version}, Log: b.log.With(componentKey, "peers"),
 		DiskFull: func() bool { return b.disk.Space().Full() },
 	}
 	b.probes, err = openDirectoryProbes(ctx, &b.cfg)

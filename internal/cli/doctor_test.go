@@ -50,7 +50,7 @@ func TestDoctorFindsFaultsAndGivesFixes(t *testing.T) {
 		startShell(t, base[0], base[1], fmt.Sprint("--korvet.broker.id=", id), "--korvet.broker.advertised-port="+port)
 	}
 
-	// Only a broker before 0.7.0 registers with another's address.
+	// A broker does not register with another's address, so the test writes the entry.
 	host, port, _ := strings.Cut(s.address, ":")
 	redis.Do("HSET", "korvet:broker:nodes", "2", fmt.Sprintf(
 		`{"id":2,"boot":"ffffffff-ffff-7fff-bfff-ffffffffffff","host":%q,"port":%s,"seen":%d}`,

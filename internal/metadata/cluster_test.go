@@ -38,7 +38,7 @@ func TestNewerBrokerWithTheSameIDStopsTheOlderOne(t *testing.T) {
 
 func TestBootIDsRiseAlthoughTheClockWentBack(t *testing.T) {
 	redis := redistest.Start(t)
-	redis.Do("HSET", "korvet:meta", "format", "1", "cluster_id", "c")
+	redis.Do("HSET", "korvet:meta", "format", "8", "cluster_id", "c")
 	redis.Do("HSET", "korvet:broker:nodes", "1", `{"id":1,"boot":"0fffffff-ffff-7000-8000-000000000000"}`)
 	s := open(t, redis, options(t, 1))
 	if id := s.Cluster.Self().BootID.String(); id <= "0fffffff-ffff-7000-8000-000000000000" {

@@ -14,8 +14,12 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// NewestFormat is the storage format that this version supports, and that a new installation records in korvet:meta.
-const NewestFormat = 9
+const (
+	// OldestFormat is the lowest storage format in which this version runs. A starting process raises a lower one.
+	OldestFormat = 8
+	// NewestFormat is the highest that it supports. A new installation records it in korvet:meta.
+	NewestFormat = 9
+)
 
 // ErrNewerFormat means that the installation was upgraded beyond this version. The process must stop.
 var ErrNewerFormat = errors.New("run the version that wrote it, or choose another korvet.namespace")
@@ -42,7 +46,7 @@ func newInstallationWatcher(conn *conn, clusterID string, opt Options) *installa
 	return &installationWatcher{conn: conn, opt: opt, clusterID: clusterID}
 }
 
-func (w *installationWatcher) currentFormat() int { return max(1, int(w.format.Load())) }
+func (w *installationWatcher) currentFormat() int { return max(OldestFormat, int(w.format.Load())) }
 
 // check reads the storage format. If the installation marker's cluster id or generation has changed, the client's
 // redisconn.Guard decides whether to halt. If it does not, check restores an installation marker or a format upgrade
@@ -99,11 +103,11 @@ func ReadInstallationMarker(ctx context.Context, client rueidis.Client, namespac
 	return InstallationMarker{format, fields["cluster_id"]}, checkFormat(namespace, format)
 }
 
-// RaiseFormat sets an installation marker to NewestFormat. It works even if Redis is full.
-func RaiseFormat(ctx context.Context, client rueidis.Client, namespace, clusterID string) error {
-	args := []string{strconv.Itoa(NewestFormat), clusterID, "korvet upgrade", "raise"}
+// RaiseFormat sets an installation marker to a format, unless it has a higher one. It works even if Redis is full.
+func RaiseFormat(ctx context.Context, client rueidis.Client, namespace, clusterID string, format int) error {
+	args := []string{strconv.Itoa(format), clusterID, "korvet upgrade", "raise"}
 	if err := newScripts().layout.Exec(ctx, client, []string{metaKey(namespace)}, args).Error(); err != nil {
-		return fmt.Errorf("raise the format in %s: %w", metaKey(namespace), err)
+		return fmt.Errorf("raise the format in %s: %w: %w", metaKey(namespace), ErrUnavailable, err)
 	}
 	return nil
 }
@@ -119,7 +123,7 @@ type Brokers struct {
 func ReadBrokers(ctx context.Context, client rueidis.Client, namespace string, stale time.Duration) (Brokers, error) {
 	reply, err := newScripts().nodeList.Exec(ctx, client, []string{keyspace(namespace).nodes()}, nil).ToArray()
 	if err != nil {
-		return Brokers{}, fmt.Errorf("list brokers: %w", err)
+		return Brokers{}, fmt.Errorf("list brokers: %w: %w", ErrUnavailable, err)
 	}
 	b := Brokers{NowMs: integer(reply, 0), Safeguards: map[int32]Safeguards{}}
 	for i := 1; i < len(reply); i++ {
@@ -153,7 +157,7 @@ func Supersede(ctx context.Context, client rueidis.Client, namespace string, n N
 		err = newScripts().nodeHeartbeat.Exec(ctx, client, []string{keyspace(namespace).nodes()}, args).Error()
 	}
 	if err != nil {
-		return fmt.Errorf("supersede broker %d: %w", n.ID, err)
+		return fmt.Errorf("supersede broker %d: %w: %w", n.ID, ErrUnavailable, err)
 	}
 	return nil
 }

@@ -20,7 +20,8 @@ func TestHeartbeatsFollowTheFormat(t *testing.T) {
 		command []string
 		want    int
 	}{
-		{[]string{"DEL", "korvet:meta"}, 8}, // losing the installation marker is no upgrade
+		{[]string{"DEL", "korvet:meta"}, 8},                 // losing the installation marker is no upgrade
+		{[]string{"HSET", "korvet:meta", "format", "3"}, 8}, // Redis has loaded an old snapshot
 		{[]string{"HSET", "korvet:meta", "format", "9"}, 9},
 		{[]string{"HSET", "korvet:meta", "format", "8"}, 9}, // a failover lost the upgrade
 	} {

@@ -46,11 +46,11 @@ func (c *Cluster) MembershipGeneration() uint64 { return c.generation.Load() }
 // registration is a broker's entry in korvet:broker:nodes.
 type registration struct {
 	Node
-	// Dead lists the registered brokers that this one has declared dead. Versions before 0.7.0 never set it.
+	// Dead lists the registered brokers that this one has declared dead.
 	Dead []int32 `json:"dead,omitempty"`
-	// RedisRun is from Options. Versions before 0.8.0 never set it.
+	// RedisRun is from Options.
 	RedisRun string `json:"redis_run,omitempty"`
-	// Safeguards is from Options. Versions before 0.8.0 never set it.
+	// Safeguards is from Options.
 	Safeguards *Safeguards `json:"safeguards,omitempty"`
 }
 

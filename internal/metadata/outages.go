@@ -86,8 +86,7 @@ func (r reading) diedEarlier(n Node, stale time.Duration) bool {
 // missedUpgrade reports whether a silent broker is too old for the storage format. The upgrade has taken it for dead,
 // so no outage may bring clients back to it.
 func (r reading) missedUpgrade(n Node, stale time.Duration) bool {
-	supported := max(n.MaxFormat, 1) // 0.1.0 registers none
-	usesNewer := func(other registration) bool { return other.Format > supported }
+	usesNewer := func(other registration) bool { return other.Format > n.MaxFormat }
 	return r.age(n) > stale && slices.ContainsFunc(r.entries, usesNewer)
 }
 

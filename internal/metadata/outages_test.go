@@ -27,7 +27,7 @@ type observer struct {
 // newObserver returns a broker that has not started.
 func newObserver(t *testing.T) *observer {
 	redis := redistest.Start(t, "--appendonly", "no")
-	redis.Do("HSET", "korvet:meta", "format", "1", "cluster_id", "c")
+	redis.Do("HSET", "korvet:meta", "format", "8", "cluster_id", "c")
 	return &observer{t: t, redis: redis, now: time.Unix(1000, 0)}
 }
 
@@ -67,7 +67,8 @@ func (o *observer) start() {
 func (o *observer) register(id int32, age time.Duration) {
 	o.beats++ // no two heartbeats may have the same time
 	seenMs := time.Now().Add(-age).UnixMilli() + o.beats
-	o.redis.Do("HSET", "korvet:broker:nodes", fmt.Sprint(id), fmt.Sprintf(`{"id":%d,"boot":%q,"seen":%d}`, id, uuid.Nil, seenMs))
+	entry := fmt.Sprintf(`{"id":%d,"boot":%q,"seen":%d,"max_format":8}`, id, uuid.Nil, seenMs)
+	o.redis.Do("HSET", "korvet:broker:nodes", fmt.Sprint(id), entry)
 }
 
 func (o *observer) pass(d time.Duration) { o.now = o.now.Add(d) }
@@ -223,7 +224,7 @@ func TestAMemberThatStopsWithThePrimaryLeavesAtOnce(t *testing.T) {
 
 func TestAStartRevivesNoBrokerThatAnUpgradeHasLeftBehind(t *testing.T) {
 	o := newObserver(t)
-	o.redis.Do("HSET", "korvet:meta", "format", "2")
+	o.redis.Do("HSET", "korvet:meta", "format", "9")
 	o.register(1, time.Minute)
 
 	o.start()

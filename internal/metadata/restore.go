@@ -216,12 +216,7 @@ func (r *Restorer) Table(ctx context.Context, t Table) (restored bool, err error
 
 // Format raises the storage format to one that the installation has had.
 func (r *Restorer) Format(ctx context.Context, clusterID string, format int) error {
-	key := metaKey(r.Namespace)
-	args := []string{strconv.Itoa(format), clusterID, r.CreatedBy, "raise"}
-	if err := newScripts().layout.Exec(ctx, r.Redis, []string{key}, args).Error(); err != nil {
-		return fmt.Errorf("restore the format in %s: %w: %w", key, ErrUnavailable, err)
-	}
-	return nil
+	return RaiseFormat(ctx, r.Redis, r.Namespace, clusterID, format)
 }
 
 // DroppedTable lists a table for deletion that Redis does not know.

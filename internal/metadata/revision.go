@@ -11,7 +11,7 @@ import (
 
 // The revision of a hash that is backed up is "<time>:<writer>.<tick>,<writer>.<tick>,...". The list is a version vector:
 // it has the last write of each of the latest writers, newest first. A writer's ticks rise in its own memory, so they do
-// not repeat when Redis goes back in time. Version 0.4.0 reads only the time, in Unix µs, and writes no list.
+// not repeat when Redis goes back in time. The time is in Unix µs. Revisions that 0.4.0 stored have no list.
 
 // maxRevisionWriters bounds the list. revision.lua has the same number.
 const maxRevisionWriters = 50

@@ -47,7 +47,7 @@ type Node struct {
 	MaxFormat int `json:"max_format,omitempty"`
 	// Listeners are the additional listeners by name. Host and Port belong to the default one.
 	Listeners map[string]Endpoint `json:"listeners,omitempty"`
-	// OwnHosts is from Options. Versions before 0.7.0 never set it.
+	// OwnHosts is from Options.
 	OwnHosts int `json:"own_hosts,omitempty"`
 }
 

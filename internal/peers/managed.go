@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/korvet-io/korvet/internal/peers/link"
@@ -33,26 +32,17 @@ func (c Cluster) Sync(ctx context.Context) error {
 		_, err := awaitResult(ctx, primary.conn)
 		return err
 	}
-	if slices.ContainsFunc(others, func(r *reply) bool { return r.cannotSync() }) {
-		return nil
-	}
 	return &NoPrimaryError{Reason: c.failure(others).Error()}
 }
 
 func (c *caller) sync(ctx context.Context, primary int) error {
-	conn, a, err := c.call(ctx, primary, request{Purpose: syncFiles})
-	switch {
-	case a.cannotSync():
-		return nil
-	case err != nil:
+	conn, _, err := c.call(ctx, primary, request{Purpose: syncFiles})
+	if err != nil {
 		return fmt.Errorf("ask the primary to sync: %w", err)
 	}
 	_, err = awaitResult(ctx, conn)
 	return err
 }
-
-// cannotSync recognizes a member from before 0.7.0. During a rolling upgrade, changes go on with its durability.
-func (a answer) cannotSync() bool { return a.Error == unknownPurpose(syncFiles).Error() }
 
 func (s *server) serveSync(ctx context.Context, c *link.Conn) error {
 	if !s.board.view().leads() {

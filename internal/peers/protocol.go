@@ -26,11 +26,6 @@ const (
 	syncFiles    purpose = "sync"        // the primary sends a result
 )
 
-// unknownPurpose refuses a request of a later version. Callers recognize it by its text, which must not change.
-func unknownPurpose(p purpose) error {
-	return fmt.Errorf("this version of korvet does not know the request %q", p)
-}
-
 // callLimit bounds the time from dialing a member to its answer. Resolving its name does not count.
 const callLimit = 2 * time.Second
 

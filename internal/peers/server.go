@@ -122,7 +122,7 @@ func (s *server) dispatch(ctx context.Context, c *link.Conn, r *request) error {
 	case readStatus:
 		return s.sendStatus(c)
 	}
-	return unknownPurpose(r.Purpose)
+	return fmt.Errorf("this version of korvet does not know the request %q", r.Purpose)
 }
 
 func (s *server) sendStatus(c *link.Conn) error {

@@ -62,7 +62,7 @@ type MemberStatus struct {
 	Mismatch bool `json:"mismatch,omitempty"`
 }
 
-// InSync reports whether the member is healthy. It does not read Health, which version 0.4.0 leaves empty.
+// InSync reports whether the member is healthy.
 func (m *MemberStatus) InSync() bool {
 	return (m.Role == RolePrimary || m.Role == RoleFollower) && m.Problem == ""
 }

@@ -19,7 +19,7 @@ type report struct {
 	Replicas  []redisconn.Replica `json:"replicas,omitempty"` // as its Redis lists them
 	MaxMemory int64               `json:"maxMemory"`
 	Labels    map[string]string   `json:"labels,omitempty"`
-	// Rewriting says that its Redis rewrites its append-only file. Versions before 0.6.0 never set it.
+	// Rewriting says that its Redis rewrites its append-only file.
 	Rewriting bool `json:"rewriting,omitempty"`
 }
 

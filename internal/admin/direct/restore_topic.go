@@ -63,6 +63,9 @@ func (s *Storage) checkRestoreTarget(ctx context.Context, m *repository.Manifest
 		return err
 	case m.StorageFormat > metadata.NewestFormat:
 		return fmt.Errorf("the backup needs a later release of korvet, such as %q", m.CreatedBy)
+	case target.StorageFormat < metadata.OldestFormat:
+		return fmt.Errorf("the cluster has the storage format %d: start its brokers with this version of korvet first; "+
+			"see 'korvet docs guides/upgrading'", target.StorageFormat)
 	case m.StorageFormat > target.StorageFormat:
 		return fmt.Errorf("the backup has the storage format %d, and the cluster %d: run 'korvet upgrade' first",
 			m.StorageFormat, target.StorageFormat)

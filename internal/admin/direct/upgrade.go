@@ -4,17 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
-
-	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/storage/worker/leases"
+	"github.com/korvet-io/korvet/internal/operations/storageformat"
 )
 
 // Upgraded is the result of Upgrade.
@@ -28,40 +25,36 @@ type Upgraded struct {
 const upgradePoll = 100 * time.Millisecond
 
 // upgrade holds the connections of one Upgrade.
-type upgrade struct {
-	cfg            *config.Config
-	meta, messages rueidis.Client
-}
+type upgrade struct{ storageformat.Installation }
 
 // Upgrade raises the storage format in both Redis servers, unless a broker or worker is too old, and waits until all
 // brokers use it. It may be repeated.
 func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgraded, err error) {
-	u := upgrade{cfg: c}
-	u.meta, err = backend.Client(c.Redis)
+	u := upgrade{storageformat.Installation{Namespace: c.Namespace, Stale: c.Broker.StaleAfter}}
+	u.Metadata, err = backend.Client(c.Redis)
 	if err != nil {
 		return result, err
 	}
-	defer u.meta.Close()
-	u.messages, err = backend.Client(c.Messages)
+	defer u.Metadata.Close()
+	u.Messages, err = backend.Client(c.Messages)
 	if err != nil {
 		return result, err
 	}
-	defer u.messages.Close()
+	defer u.Messages.Close()
 	installation, err := u.readInstallation(ctx)
 	if err != nil {
 		return result, err
 	}
 	result = Upgraded{From: installation.Format, To: metadata.NewestFormat, DryRun: dryRun}
-	if _, err := u.checkProcesses(ctx); err != nil || dryRun {
+	survey, err := u.checkProcesses(ctx)
+	if err != nil || dryRun {
 		return result, err
 	}
 
 	change := Change("upgrade", "feature", reportwire.FormatFeature).With("to", strconv.Itoa(result.To))
 	defer func() { Audit(ctx, c, change, err) }()
-	for _, client := range []rueidis.Client{u.messages, u.meta} { // brokers act on the latter
-		if err := metadata.RaiseFormat(ctx, client, c.Namespace, installation.ClusterID); err != nil {
-			return result, err
-		}
+	if err := u.Raise(ctx, installation.ClusterID, result.To, survey); err != nil {
+		return result, err
 	}
 	if err := u.awaitBrokers(ctx); err != nil {
 		return result, fmt.Errorf("the storage format is %d now, but: %w", result.To, err)
@@ -71,11 +64,11 @@ func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgrade
 
 // readInstallation returns the cluster's id and the lower of the two servers' formats.
 func (u *upgrade) readInstallation(ctx context.Context) (metadata.InstallationMarker, error) {
-	installation, err := metadata.ReadInstallationMarker(ctx, u.meta, u.cfg.Namespace)
+	installation, err := metadata.ReadInstallationMarker(ctx, u.Metadata, u.Namespace)
 	if err != nil {
 		return installation, err
 	}
-	other, err := metadata.ReadInstallationMarker(ctx, u.messages, u.cfg.Namespace)
+	other, err := metadata.ReadInstallationMarker(ctx, u.Messages, u.Namespace)
 	if err == nil && other.ClusterID != installation.ClusterID {
 		err = fmt.Errorf("the Redis for messages belongs to cluster %s, not to %s", other.ClusterID, installation.ClusterID)
 	}
@@ -84,57 +77,22 @@ func (u *upgrade) readInstallation(ctx context.Context) (metadata.InstallationMa
 }
 
 // checkProcesses names every live broker and worker that does not support the newest format.
-func (u *upgrade) checkProcesses(ctx context.Context) (metadata.Brokers, error) {
-	brokers, err := metadata.ReadBrokers(ctx, u.meta, u.cfg.Namespace, u.cfg.Broker.StaleAfter)
-	if err != nil {
-		return brokers, err
+func (u *upgrade) checkProcesses(ctx context.Context) (storageformat.Survey, error) {
+	survey, err := u.Survey(ctx, metadata.NewestFormat)
+	for _, p := range survey.TooOld {
+		err = errors.Join(err, fmt.Errorf("%s does not support storage format %d: update or stop it "+
+			"(if it has died, repeat the command in %d s)", p.Name, metadata.NewestFormat, p.Left/time.Second+1))
 	}
-	fields, err := u.messages.Do(ctx,
-		u.messages.B().Hgetall().Key(leases.Key(u.cfg.Namespace)).Build()).AsStrMap()
-	if err != nil {
-		return brokers, fmt.Errorf("list workers: %w", err)
-	}
-	for _, n := range brokers.Live {
-		if n.MaxFormat < metadata.NewestFormat {
-			err = errors.Join(err, fmt.Errorf("broker %d at %s:%d does not support storage format %d: "+
-				"update or stop it", n.ID, n.Host, n.Port, metadata.NewestFormat))
-		}
-	}
-	for _, w := range leases.ParseWorkers(fields) {
-		if left := w.UntilMs - brokers.NowMs; tooOld(w) && left > 0 {
-			err = errors.Join(err, fmt.Errorf("worker %s does not support storage format %d: "+
-				"update or stop it (if it has died, its lease ends in %d s)", w.Owner, metadata.NewestFormat,
-				left/1000+1))
-		}
-	}
-	return brokers, err
+	return survey, err
 }
 
-// tooOld reports whether a worker lacks the newest format. A broker's worker is judged by its broker's registration.
-func tooOld(w leases.Worker) bool {
-	if w.Buckets < 0 {
-		return true
-	}
-	return leases.Standalone(w.Owner) && w.NewestFormat() < metadata.NewestFormat
-}
-
-// awaitBrokers waits until every live broker uses the newest format. Old brokers that are silent are superseded: if one
-// woke up, it would be given partitions that it cannot open.
+// awaitBrokers waits until every live broker uses the newest format.
 func (u *upgrade) awaitBrokers(ctx context.Context) error {
 	for {
-		brokers, err := u.checkProcesses(ctx)
-		if err != nil {
+		survey, err := u.checkProcesses(ctx)
+		if err != nil || !survey.Lagging {
 			return err
 		}
-		if slices.ContainsFunc(brokers.Live, func(n metadata.Node) bool { return n.Format < metadata.NewestFormat }) {
-			time.Sleep(upgradePoll) // the next check fails once ctx has ended
-			continue
-		}
-		for _, n := range brokers.Silent {
-			if n.MaxFormat < metadata.NewestFormat {
-				err = errors.Join(err, metadata.Supersede(ctx, u.meta, u.cfg.Namespace, n))
-			}
-		}
-		return err
+		time.Sleep(upgradePoll) // the next check fails once ctx has ended
 	}
 }

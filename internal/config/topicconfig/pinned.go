@@ -27,7 +27,7 @@ func Pinnable() []string {
 }
 
 // SplitPins separates a topic's overrides from the list of the pinned ones, which is empty if none was recorded. The two
-// must be stored apart, because releases up to 0.5.0 refuse to alter a topic that has an unknown override.
+// are stored apart.
 func SplitPins(own map[string]string) (settings map[string]string, pins string) {
 	settings = maps.Clone(own)
 	delete(settings, pinsMark)

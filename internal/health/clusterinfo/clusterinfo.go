@@ -19,7 +19,6 @@ import (
 	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
-	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 )
 
@@ -161,9 +160,6 @@ func (s Source) readShard(ctx context.Context, shard *Shard) (err error) {
 func (s Source) readWorkers(ctx context.Context, info *Info) error {
 	workers, nowMs, err := leases.Store{Client: s.Messages.Client}.Workers(ctx, leases.Key(s.Namespace))
 	for _, w := range workers {
-		if w.Buckets < 0 {
-			w.Buckets = topicbucket.Count
-		}
 		info.Workers = append(info.Workers, Worker{Name: w.Owner, Live: w.UntilMs > nowMs, Buckets: w.Buckets, Failure: w.Failure})
 	}
 	return err

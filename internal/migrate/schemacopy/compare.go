@@ -101,7 +101,7 @@ func (c *Copier) isCopy(name string, have *version, from subject) bool {
 }
 
 // checkImport asks the target whether the caller may import a version, and whether its id is free or means the same
-// schema there. A release before 0.4.0 cannot tell.
+// schema there. A registry that is not korvet's cannot tell.
 func (c *Copier) checkImport(ctx context.Context, name string, v *version) error {
 	err := c.To.Do(ctx, http.MethodPost, "/compatibility"+schemas.SubjectPath(name)+"/import", v, nil)
 	if err != nil && status(err) != http.StatusNotFound {

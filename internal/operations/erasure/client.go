@@ -125,7 +125,7 @@ func DescribeStage(e *expunge.Erasure, failure error) string {
 		return "the table cannot be read: " + failure.Error()
 	}
 	if e.Stage == expunge.StageRequested && e.Waiting == "" {
-		return "no storage worker has begun: one of version 0.5.0 or later does so at its next tick"
+		return "no storage worker has begun: one does so at its next tick"
 	}
 	return cmp.Or(e.Waiting, "the storage worker has reached the stage "+string(e.Stage))
 }

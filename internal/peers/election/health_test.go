@@ -25,7 +25,7 @@ func TestOnlyTheSickMemberIsBlamed(t *testing.T) {
 		want   Health // of the last member
 	}{
 		"a moment behind":           {func(_ *View, r *Report) { r.Offset = 90 }, Healthy},
-		"version 0.4.0":             {func(_ *View, r *Report) { r.Vitals = Vitals{} }, Healthy},
+		"no vitals":                 {func(_ *View, r *Report) { r.Vitals = Vitals{} }, Healthy},
 		"further behind":            {func(_ *View, r *Report) { r.Offset = 89 }, Lagging},
 		"its copy is not loaded":    {func(_ *View, r *Report) { r.Unlinked = true }, Syncing},
 		"it loads its copy":         {func(_ *View, r *Report) { r.Fault = Loading }, Syncing},

@@ -132,8 +132,8 @@ type Report struct {
 	Vitals
 }
 
-// Vitals are the parts of a Report that bear only on Health and on the choice among safe candidates. Earlier versions
-// send fewer or none, so zero values mean no fault.
+// Vitals are the parts of a Report that bear only on Health and on the choice among safe candidates. Zero values
+// mean no fault.
 type Vitals struct {
 	Disk Health `json:"disk,omitempty"` // DiskFailing, DiskFull or empty
 	// Hears holds the Run in the latest report of each member, or "" for one that is silent.

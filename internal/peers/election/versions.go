@@ -25,8 +25,6 @@ func (v View) HasBetterSource(a Assessment) bool {
 		return false
 	}
 
-	// A member of version 0.5.0 might coordinate the election, and would choose without regard to the versions.
-	unknown := v.members(func(_ int, r *Report) bool { return !r.Redis.Known() })
 	better := v.members(func(id int, _ *Report) bool { return a[id] == Healthy && v.compareAsSources(id, primary) > 0 })
-	return len(unknown) == 0 && len(better) > 0
+	return len(better) > 0
 }

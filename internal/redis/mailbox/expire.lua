@@ -1,5 +1,5 @@
 -- Empties a mailbox whose oldest message has not been read in time: its callers have given up. A time to live would let
--- Redis evict the mailbox. Messages of version 0.2.0 carry no time, and their sender sets a time to live.
+-- Redis evict the mailbox.
 -- KEYS: the mailbox
 -- ARGV: 1 lifetime of a message in ms
 local time = redis.call('TIME')

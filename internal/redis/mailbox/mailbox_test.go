@@ -91,16 +91,6 @@ func TestUnreadMessagesExpireWithoutATimeToLive(t *testing.T) {
 	redistest.Eventually(t, "a blocked read", func() bool { return strings.Contains(redis.Text("INFO", "clients"), "blocked_clients:1") })
 }
 
-// Version 0.2.0 sends no time, and sets a time to live instead.
-func TestMessageWithoutATimeIsKept(t *testing.T) {
-	redis := redistest.Start(t)
-	box := New[int, int](redis.Client(), "box:", 1, slog.New(slog.DiscardHandler))
-	redis.Do("RPUSH", "box:2", `{"call":"a","from":3,"request":1}`)
-	if err := box.send(t.Context(), 2, message[int32, int, int]{}); err != nil || redis.Text("LLEN", "box:2") != "2" {
-		t.Errorf("%s messages, error %v", redis.Text("LLEN", "box:2"), err)
-	}
-}
-
 func TestNamedMailboxesWorkWithRedisFullAndAreExpiredByTheirSenders(t *testing.T) {
 	redis := redistest.Start(t)
 	log := slog.New(slog.DiscardHandler)

@@ -23,8 +23,7 @@ func eviction(f Facts, _ Use) []Finding {
 		found.Why = "when memory runs out, Redis evicts whole streams, which loses acknowledged records"
 		found.Settings = []string{"maxmemory-policy noeviction"}
 	case strings.HasPrefix(policy, "volatile-"):
-		found.Why = "Redis evicts only keys with a time to live, which korvet does not depend on; " +
-			"brokers up to 0.2.0 do"
+		found.Why = "Redis evicts only keys with a time to live, which korvet does not depend on"
 		if evicted > 0 {
 			found.Seen += fmt.Sprintf(", %d keys were evicted since Redis started", evicted)
 		}

@@ -11,11 +11,11 @@ var othersDead = partition.Standalone{OthersDead: true}
 // stubCluster answers as Standalone does, except where a test sets a field.
 type stubCluster struct {
 	partition.Standalone
-	moved       *atomic.Bool // every partition is placed on another broker
-	placedOn    string
-	olderBroker *atomic.Bool // a broker has joined that knows no assigned epochs
-	dead        func(owner string) bool
-	createdOn   *string
+	moved     *atomic.Bool // every partition is placed on another broker
+	placedOn  string
+	cutOff    *atomic.Bool // the broker only guesses at placement
+	dead      func(owner string) bool
+	createdOn *string
 }
 
 func (c stubCluster) Placement(partition.Ref) error {
@@ -27,7 +27,7 @@ func (c stubCluster) Placement(partition.Ref) error {
 
 func (c stubCluster) PlacedOn(partition.Ref) string { return c.placedOn }
 
-func (c stubCluster) AssignsEpochs() bool { return c.olderBroker == nil || !c.olderBroker.Load() }
+func (c stubCluster) AssignsEpochs() bool { return c.cutOff == nil || !c.cutOff.Load() }
 
 func (c stubCluster) OwnerDead(owner string) bool {
 	return c.OthersDead || c.dead != nil && c.dead(owner)

@@ -169,10 +169,10 @@ func TestEpochIsAssignedOnAFullRedis(t *testing.T) {
 
 func TestStoredEpochIsNamedAndServedWhileNoneCanBeAssigned(t *testing.T) {
 	for name, prevent := range map[string]func(*epochRig, *partition.Dependencies){
-		"older broker": func(_ *epochRig, d *partition.Dependencies) {
-			var joined atomic.Bool
-			joined.Store(true)
-			d.Cluster = stubCluster{olderBroker: &joined}
+		"cut off": func(_ *epochRig, d *partition.Dependencies) {
+			var cutOff atomic.Bool
+			cutOff.Store(true)
+			d.Cluster = stubCluster{cutOff: &cutOff}
 		},
 		"writes refused": func(r *epochRig, _ *partition.Dependencies) {
 			r.redis.Do("CONFIG", "SET", "min-replicas-to-write", "1")
@@ -193,17 +193,17 @@ func TestStoredEpochIsNamedAndServedWhileNoneCanBeAssigned(t *testing.T) {
 	}
 }
 
-func TestAssignedEpochIsFencedWhenAnOlderBrokerJoins(t *testing.T) {
+func TestAssignedEpochIsFencedWhenItsBrokerIsCutOff(t *testing.T) {
 	r := newEpochRig(t)
 	r.first.mustAppend(r.ref, "a")
 	r.first.close()
-	var joined atomic.Bool
-	f := r.start("1/b", partition.Dependencies{Cluster: stubCluster{olderBroker: &joined}})
+	var cutOff atomic.Bool
+	f := r.start("1/b", partition.Dependencies{Cluster: stubCluster{cutOff: &cutOff}})
 	epoch := f.bounds(r.ref).LeaderEpoch
 
-	joined.Store(true)
+	cutOff.Store(true)
 	f.bounds(r.ref)
-	redistest.Eventually(t, "the epoch to be where older brokers read it", func() bool {
+	redistest.Eventually(t, "the epoch to be stored", func() bool {
 		stored, _ := f.readStatus(r.ref)
 		return stored.Epoch == epoch
 	})

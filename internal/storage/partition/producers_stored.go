@@ -28,8 +28,7 @@ const producerPrefix = "p:"
 
 func producerField(id int64) string { return producerPrefix + strconv.FormatInt(id, 10) }
 
-// timestampPrefix is the prefix of the state fields that hold producers' last timestamps. They are separate fields so
-// that earlier versions can still read the producer state during a rolling upgrade.
+// timestampPrefix is the prefix of the state fields that hold producers' last timestamps.
 const timestampPrefix = "pt:"
 
 func timestampField(id int64) string { return timestampPrefix + strconv.FormatInt(id, 10) }

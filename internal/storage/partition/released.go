@@ -120,7 +120,8 @@ func (p *Partition) loadReleased(ctx context.Context, req *ReadRequest) (snapsho
 	return s, err
 }
 
-// epochNeedsFence reports whether a released log is served in an epoch that older brokers name only after a fence.
+// epochNeedsFence reports whether a released log is served in an epoch that a broker which assigns no epochs
+// names only after a fence.
 func (p *Partition) epochNeedsFence(s *snapshot) bool {
 	return s.epoch != s.registry.Epoch && !p.env.cluster.AssignsEpochs()
 }

@@ -72,15 +72,11 @@ func TestWorkersShareBucketsAndTakeOverFromADeadWorker(t *testing.T) {
 	}
 }
 
-func TestLeaseOfAnEarlierReleaseExcludesAllBuckets(t *testing.T) {
+func TestFencesRiseAboveTheSingleLeaseOfFormat1(t *testing.T) {
 	r := newRig(t)
-	r.Tick()
-	r.Do("HSET", leasesKey, "owner", "0/old", "fence", "9000000000000")
-	if err := r.storage.leases.renew(t.Context()); err == nil || !slices.Equal(r.balance(r.storage), []int{-1}) ||
-		r.storage.Buckets() != 0 {
-		t.Fatalf("%d buckets are held beside the single lease; error %v", r.storage.Buckets(), err)
-	}
-	r.Do("HSET", leasesKey, "until", "1")
+	r.Do("DEL", leasesKey)
+	r.Do("HSET", leasesKey, "owner", "0/old", "fence", "9000000000000", "until", "1")
+
 	if r.balance(r.storage); slices.Min(r.storage.leases.current.Load().fences[:]) != 9000000000001 {
 		t.Errorf("fences %v after the single lease ended", r.storage.leases.current.Load().fences)
 	}

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -20,8 +19,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// SettingsTopic asks Cluster.Status for the broker's settings. No topic can have this name, so version 0.2.0 responds
-// with its usual status.
+// SettingsTopic asks Cluster.Status for the broker's settings. No topic can have this name.
 const SettingsTopic = ":settings"
 
 // BrokerSetting is the effective value of a broker's setting.
@@ -117,9 +115,6 @@ func (q *request) matchingSettings(all []BrokerSetting) (list []BrokerSetting) {
 
 func (q *request) ownSettings(id int32) ([]BrokerSetting, error) {
 	status, err := q.Status(q.ctx, id, SettingsTopic)
-	if err == nil && status.Settings == nil {
-		err = errors.New("its version reports only Kafka's settings")
-	}
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of broker %d: %w", id, err)
 	}

@@ -152,8 +152,6 @@ func (o *overview) addWorkers(ctx context.Context, q *request) error {
 	for _, w := range workers {
 		if w.UntilMs <= nowMs {
 			w.Buckets, w.Failure = 0, "its lease has expired"
-		} else if w.Buckets < 0 {
-			w.Buckets = o.Buckets
 		}
 		o.Workers = append(o.Workers, worker{w.Owner, w.Buckets, redact.Text(w.Failure)})
 		o.Unassigned = max(0, o.Unassigned-w.Buckets)

@@ -10,7 +10,7 @@ import (
 )
 
 // trafficQuery asks Cluster.Status for the traffic of the topics that follow it after spaces, or else of all. No topic
-// can have this name, so an earlier version responds with its usual status.
+// can have this name.
 const trafficQuery = ":traffic"
 
 // TrafficTopics reports whether the argument of Cluster.Status asks for the traffic of topics, and of which.

@@ -180,8 +180,7 @@ func (c *collector) readOffsets(ctx context.Context, now time.Time, all bool) (r
 	maps.DeleteFunc(c.activeUntil, func(_ activity.ID, until time.Time) bool { return !until.After(c.offsetsRead) })
 	read = all || len(c.activeUntil) > 0
 	if read {
-		// The groups come first, so that no commit is above the end of its log. They are also read when only
-		// partitions are active, because brokers of 0.2.0 do not report commits.
+		// The groups come first, so that no commit is above the end of its log.
 		if err := c.readGroups(ctx); err != nil {
 			return false, err
 		}

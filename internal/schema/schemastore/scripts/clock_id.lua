@@ -17,7 +17,7 @@ if ARGV[4] ~= '1' and last < ceiling then
   last = last + 1
   id = last
 end
--- Version 0.3.0 reads the same fields. With this limit it finds its block used up.
+-- next_id.lua reads the same fields once there is a store. With this limit it finds its block used up.
 local next = string.format('%.0f', last + 1)
 redis.call('HDEL', KEYS[1], ':') -- after this write a full Redis accepts the next one
 redis.call('HSET', KEYS[1], 'server', ARGV[1], 'next', next, 'limit', next)

@@ -10,8 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
-// copyRequester is the sender's name in a report that requests a copy. No broker has it, so earlier versions only read
-// the topic's first partition again.
+// copyRequester is the sender's name in a report that requests a copy. No broker has it.
 const copyRequester = "copy"
 
 // topicID identifies a topic in requests.

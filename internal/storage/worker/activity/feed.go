@@ -38,7 +38,7 @@ func NewFeed(redis Redis, namespace string, brokers func(context.Context) []stri
 }
 
 // Poll returns the partitions reported since the last call. If complete is false, any partition may have changed:
-// reports were lost or cannot be read, a broker has ended, or one sends none, as earlier releases do.
+// reports were lost or cannot be read, a broker has ended, or one sends none.
 func (f *Feed) Poll(ctx context.Context) (active []ID, complete bool) {
 	if time.Now().Before(f.retryAt) {
 		return nil, false

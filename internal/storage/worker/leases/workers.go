@@ -31,20 +31,21 @@ func (s Store) Workers(ctx context.Context, key string) (workers []Worker, nowMs
 type Worker struct {
 	Owner   string
 	UntilMs int64 // when its lease ends, in Redis's time; it may have passed
-	Buckets int   // -1 for a version of korvet without buckets, which holds all topics
+	Buckets int
 	Failure string
 
 	held uint64 // a bit for each bucket
 }
 
 // Holds reports whether the worker's lease, expired or not, includes a bucket.
-func (w Worker) Holds(bucket int) bool { return w.Buckets < 0 || w.held&(1<<bucket) != 0 }
+func (w Worker) Holds(bucket int) bool { return w.held&(1<<bucket) != 0 }
 
 // ParseWorkers lists the workers in the fields of the hash of leases, by name.
 func ParseWorkers(fields map[string]string) []Worker {
+	// Version 0.1.0 has stored a single lease, which a start must wait for.
 	if owner := fields["owner"]; owner != "" && fields["w:"+owner] == "" && fields["length"] != "0" {
 		until, _ := strconv.ParseInt(fields["until"], 10, 64) // a damaged lease counts as expired
-		return []Worker{{Owner: owner, UntilMs: until, Buckets: -1, Failure: fields["failure"]}}
+		return []Worker{{Owner: owner, UntilMs: until, Failure: fields["failure"]}}
 	}
 	held := map[string]uint64{}
 	for field, value := range fields {
@@ -75,7 +76,7 @@ const (
 )
 
 // StandaloneName names one start of a worker without a broker. It ends in the newest storage format that the worker
-// supports, because earlier releases remove any other field from the hash of leases.
+// supports, because a heartbeat removes any other field from the hash of leases.
 func StandaloneName(bootID string, format int) string {
 	return standalonePrefix + bootID + formatLabel + strconv.Itoa(format)
 }

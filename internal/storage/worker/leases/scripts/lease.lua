@@ -1,6 +1,6 @@
 -- The heartbeat of a storage worker. It removes expired workers, then takes or frees buckets until the caller has its
--- share. Versions of korvet without buckets see `owner`, `fence`, `until` and `length` as one lease, which lasts while
--- any worker here lives. The script works with Redis full, because its first write is an HDEL.
+-- share. `owner`, `until`, `length` and `failure` sum up all leases for `korvet redis check`, and `fence` is the highest
+-- fencing number so far. The script works with Redis full, because its first write is an HDEL.
 -- KEYS: 1 leases
 -- ARGV: 1 owner  2 length in ms, 0 to leave  3 an owner that is known to be dead, or ''
 --       4 why the worker keeps failing, or ''  5 the caller's highest fencing number so far
@@ -13,19 +13,11 @@ local now = t[1] * 1000 + math.floor(t[2] / 1000)
 local old, new, all = {}, {}, redis.call('HGETALL', KEYS[1])
 for i = 1, #all, 2 do old[all[i]] = all[i + 1] end
 
-local exclusive = old.owner and not old['w:' .. old.owner] -- a version without buckets took the lease last
 for b = 1, buckets do
-  if ARGV[5 + b] ~= '0' and (exclusive or not old['w:' .. me]) then return {'LOST', old.owner or ''} end
+  if ARGV[5 + b] ~= '0' and not old['w:' .. me] then return {'LOST', old.owner or ''} end
 end
 -- If the clock was ahead when a lease was granted, it lasts no longer from now than it was granted for.
 local ends = math.min(tonumber(old['until'] or '0'), now + tonumber(old.length or old['until'] or '0'))
-if exclusive and ends > now and old.owner ~= dead then
-  if decimal(ends) ~= old['until'] then
-    redis.call('HDEL', KEYS[1], 'never')
-    redis.call('HSET', KEYS[1], 'until', decimal(ends))
-  end
-  return {'OK', old.owner, decimal(ends), decimal(now), {}, {old.owner}}
-end
 
 local workers, named, others = {}, {}, {}
 local function add(name, expiry, granted, failure)
@@ -35,7 +27,7 @@ end
 for field, value in pairs(old) do
   local name = string.match(field, '^w:(.*)')
   local expiry, granted, failure = string.match(value, '^(%d+) (%d+) (.*)')
-  if name and expiry and not exclusive and name ~= me and name ~= dead then
+  if name and expiry and name ~= me and name ~= dead then
     expiry = math.min(tonumber(expiry), now + granted, ends)
     if expiry > now then
       add(name, expiry, tonumber(granted), failure)

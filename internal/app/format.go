@@ -58,7 +58,7 @@ func (p *process) checkOtherMembers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return refuseMembers(cluster.OldMembers(ctx))
+	return refuseMembers(cluster.OldMembers(ctx, int(p.cfg.Broker.ID)))
 }
 
 func refuseMembers(old []string) error {

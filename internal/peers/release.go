@@ -3,6 +3,7 @@ package peers
 import (
 	"context"
 	"fmt"
+	"slices"
 )
 
 // VersionLabel is the label under which a member names its version of korvet.
@@ -23,8 +24,9 @@ func (s *Status) OldMembers() (old []string) {
 	return old
 }
 
-// OldMembers is Status.OldMembers of the first member that answers. It is empty if none answers in time.
-func (c Cluster) OldMembers(ctx context.Context) []string {
+// OldMembers is Status.OldMembers of the first member that answers, without the machine that asks, whose former process
+// may still be listed. It is empty if none answers in time.
+func (c Cluster) OldMembers(ctx context.Context, self int) []string {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 
@@ -33,5 +35,8 @@ func (c Cluster) OldMembers(ctx context.Context) []string {
 		return nil
 	}
 	_ = first.conn.Close()
-	return first.Status.OldMembers()
+
+	status := first.Status
+	status.Members = slices.DeleteFunc(status.Members, func(m MemberStatus) bool { return m.ID == self })
+	return status.OldMembers()
 }

@@ -86,6 +86,9 @@ func compileCommit(repository, commit, binary string) error {
 
 // Upgrade restarts the broker with the korvet under test, on the same addresses and with the same settings.
 func (b *Broker) Upgrade() {
-	b.own("upgrade").binary = Binary(b.t)
+	b.Install(Binary(b.t))
 	b.Restart()
 }
+
+// Install makes the broker run another korvet, from its next start on.
+func (b *Broker) Install(binary string) { b.own("install").binary = binary }

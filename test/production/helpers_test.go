@@ -24,15 +24,15 @@ func busyTopic(t *testing.T, seeds []string, name string, partitions int, settin
 	return job
 }
 
-// topicHeldBy returns a topic name that belongs to a standalone worker, or else to a broker's.
-func topicHeldBy(redis *redistest.Server, standalone bool) string {
+// topicOfABroker returns a topic name that belongs to a broker's worker.
+func topicOfABroker(redis *redistest.Server) string {
 	reply := redis.Do("HGETALL", "korvet:storage:worker")
 	fields, _ := reply.AsStrMap()
 	workers := leases.ParseWorkers(fields)
 	for n := 0; ; n++ {
 		name := fmt.Sprint("busy-", n)
 		if slices.ContainsFunc(workers, func(w leases.Worker) bool {
-			return leases.Standalone(w.Owner) == standalone && w.Holds(topicbucket.Of(name))
+			return !leases.Standalone(w.Owner) && w.Holds(topicbucket.Of(name))
 		}) {
 			return name
 		}
@@ -78,7 +78,7 @@ func TestCopiesGoOnWhileHelpersStallAndDie(t *testing.T) {
 	stalling := harness.StartWorker(t, p.Redis, p.Settings...)
 	dying := harness.StartWorker(t, p.Redis, p.Settings...)
 	awaitShares(t, p.Redis, 21, 21, 22)
-	job := busyTopic(t, p.Seeds(), topicHeldBy(p.Redis, false), 4)
+	job := busyTopic(t, p.Seeds(), topicOfABroker(p.Redis), 4)
 	job.Produce(t, 60<<20)
 	if !strings.Contains(owner.Logs(), "other workers help to copy a busy topic") {
 		t.Errorf("no worker has helped:\n%s", owner.Logs())
@@ -98,25 +98,4 @@ func TestCopiesGoOnWhileHelpersStallAndDie(t *testing.T) {
 		keys, err := reply.AsStrSlice()
 		return err == nil && len(keys) == 0
 	})
-}
-
-func TestWorkersOfAnEarlierReleaseGetNoTasks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds an earlier release")
-	}
-	t.Parallel()
-	redis := redistest.Start(t, "--maxmemory", "48mb")
-	tier := "--korvet.storage.remote.path=file://" + t.TempDir()
-	old := harness.Start(t, harness.Options{
-		Own: true, Binary: harness.Release(t, harness.Format4), Redis: redis, Args: []string{tier},
-	})
-	first, second := harness.StartWorker(t, redis, tier), harness.StartWorker(t, redis, tier)
-	awaitShares(t, redis, 21, 21, 22)
-	job := busyTopic(t, []string{old.Addr}, topicHeldBy(redis, true), 4)
-	job.Produce(t, 100<<20)
-	job.Verify(t)
-	logs := first.Logs() + second.Logs()
-	if !strings.Contains(logs, "other workers help to copy") || strings.Contains(logs, "failed to help") {
-		t.Errorf("the new workers logged:\n%s", logs)
-	}
 }

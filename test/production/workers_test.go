@@ -93,33 +93,6 @@ func TestStandaloneWorkersShareTopicsAndReplaceADeadOne(t *testing.T) {
 	}
 }
 
-func TestWorkersOfBothReleasesTakeTurns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
-	t.Parallel()
-	p := &harness.Production{Redis: redistest.Start(t), Settings: []string{"--korvet.storage.remote.path=file://" + t.TempDir(), "--korvet.storage.worker.tick-interval=1s"}}
-	old := harness.Start(t, harness.Options{Own: true, Binary: harness.Release(t, harness.Format1), Redis: p.Redis, Args: p.Settings})
-	jobs := []*harness.Job{{Seeds: []string{old.Addr}, Topic: "events", Partitions: 40, Value: hexValues(100)}}
-	jobs[0].Create(t, "remote.storage.enable=true", "segment.ms=500")
-	awaitShares(t, p.Redis, -1)
-	current := harness.StartWorker(t, p.Redis, append(p.Settings, "--korvet.storage.worker.session-timeout=3s")...)
-	produceAndCopy(t, p, jobs)
-	awaitShares(t, p.Redis, -1)
-
-	old.Stop()
-	awaitShares(t, p.Redis, 64)
-	old.Restart()
-	produceAndCopy(t, p, jobs) // through a broker that reports no activity
-	if old.Metric("korvet_storage_worker_up") != 0 {
-		t.Error("the old worker took the lease from a live one")
-	}
-
-	current.Kill9()
-	produceAndCopy(t, p, jobs)
-	jobs[0].Verify(t)
-}
-
 func TestReconcilerShowsInMetricsAndDescribe(t *testing.T) {
 	t.Parallel()
 	p := harness.StartProduction(t, harness.Profile{FileTier: true})

@@ -39,10 +39,9 @@ func withServerPairs(t *testing.T, test func(t *testing.T, older, newer server))
 	}
 }
 
-// startOn starts three members with one server. binary is their korvet, or empty for the one under test.
-func startOn(t *testing.T, s server, binary string) *harness.Peers {
+// startOn starts three members with one server.
+func startOn(t *testing.T, s server) *harness.Peers {
 	p := harness.NewPeers(t, 3)
-	p.Binary = binary
 	for id := range p.Machines {
 		p.Machines[id] = p.NewMachine(id, t.TempDir())
 		p.Machines[id].InstallRedis(s.path)
@@ -59,7 +58,7 @@ func restartOn(m *harness.Machine, s server) {
 
 func TestRedisUpgradeKeepsTheOldestServerAsThePrimary(t *testing.T) {
 	withServerPairs(t, func(t *testing.T, older, newer server) {
-		p := startOn(t, older, "")
+		p := startOn(t, older)
 		tr := startTraffic(t, p.Seeds(), "events")
 		last := p.Machines[2]
 		for _, m := range p.Machines[:2] {
@@ -83,12 +82,10 @@ func TestRedisUpgradeKeepsTheOldestServerAsThePrimary(t *testing.T) {
 	})
 }
 
-// The other members run the last release, which reports nothing about its Redis.
 func TestRedisUpgradeLeavesACrashedMemberItsData(t *testing.T) {
 	withServerPairs(t, func(t *testing.T, older, newer server) {
-		p := startOn(t, older, harness.Release(t, harness.Format5))
+		p := startOn(t, older)
 		m := p.Machines[2]
-		m.Upgrade()
 		tr := startTraffic(t, p.Seeds(), "events")
 		for _, other := range p.Machines[:2] {
 			restartOn(other, newer)
@@ -115,7 +112,7 @@ func TestRedisUpgradeLeavesACrashedMemberItsData(t *testing.T) {
 
 func TestRedisUpgradeIsTheCureAfterAPowerFailure(t *testing.T) {
 	withServerPairs(t, func(t *testing.T, older, newer server) {
-		p := startOn(t, older, "")
+		p := startOn(t, older)
 		run := startTraffic(t, p.Seeds(), "events").finish()
 		for _, m := range p.Machines {
 			m.Freeze()

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -103,29 +102,6 @@ func (k *keyedTopic) requireRefused(t *testing.T, addr string, knownEnd int64) {
 	if producer.ProduceSync(ctx, &kgo.Record{Topic: k.name, Key: []byte("late")}).FirstErr() == nil {
 		t.Errorf("%s: the old broker appended to a marked partition", k.name)
 	}
-}
-
-func TestFormat2RefusesCompactedTieredTopics(t *testing.T) {
-	old, tier := oldRelease(t, harness.Format2), "--korvet.storage.remote.path=file://"+t.TempDir()
-	b := harness.Start(t, harness.Options{Own: true, Binary: old, Args: []string{tier, noWorker}})
-	topics := createKeyedTopics(t, b.Addr)
-	b.Upgrade()
-	admin := kadm.NewClient(connect(t, b.Addr))
-	attempt := func() []error {
-		both := map[string]*string{"cleanup.policy": new("compact"), "remote.storage.enable": new("true")}
-		created, err := admin.CreateTopic(t.Context(), 1, 1, both, "both")
-		if err != nil {
-			err = fmt.Errorf("%w: %s", err, created.ErrMessage)
-		}
-		return []error{err, topics[0].alter(t, admin), topics[1].alter(t, admin)}
-	}
-	for i, err := range attempt() {
-		if !errors.Is(err, kerr.InvalidConfig) || !strings.Contains(err.Error(), "korvet upgrade") {
-			t.Errorf("request %d before the upgrade: %v", i, err)
-		}
-	}
-	harness.Command(t, "upgrade", "--redis-uri", b.Redis.URI())
-	check(t, errors.Join(attempt()...))
 }
 
 // The old broker's heartbeats are so rare that it keeps running after the upgrade, with its storage worker.

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
@@ -37,7 +35,7 @@ func (tt *typedTables) produceBatch(topic, value string, n int) {
 	check(tt.T, harness.ProduceBatch(tt.T, tt.broker.Addr, topic, harness.Batch(batch.Snappy, values...)))
 }
 
-func TestFilesGetDictionariesOnRequestAndFormat6StillReadsThem(t *testing.T) {
+func TestFilesOfFormat6GetDictionariesOnRequest(t *testing.T) {
 	const topic, each = "visits", 100
 	old := oldRelease(t, harness.Format6)
 	in := &typedTables{T: t, tier: "--korvet.storage.remote.path=file://" + t.TempDir()}
@@ -58,25 +56,4 @@ func TestFilesGetDictionariesOnRequestAndFormat6StillReadsThem(t *testing.T) {
 		t.Fatal(out)
 	}
 	in.expectDictionaries(topic, true, true)
-	awaitCold(t, kadm.NewClient(connect(t, in.broker.Addr)), 2*each, topic)
-
-	// The old release serves and verifies the new files, and rewrites them for a wider column.
-	in.broker.Stop()
-	in.broker = harness.Start(t, options)
-	consumed, _ := run(t, old, "consume", topic, "-b", in.broker.Addr, "--from-beginning", "-n", fmt.Sprint(2*each))
-	verified, _ := run(t, old, "tables", "verify", topic, "--redis-uri", in.broker.Redis.URI(), in.tier)
-	if strings.Count(consumed, "Oslo") != 2*each || !strings.Contains(verified, " 0 problems") {
-		t.Fatal(consumed, verified)
-	}
-	in.produceBatch(topic, `{"n":"x"}`, 1)
-	in.awaitRows(topic, rows("city=Oslo n=1", 2*each)+"; n=x")
-
-	// It does not know the request, which waits for a newer worker.
-	in.command("tables", "rewrite", topic, "--no-wait")
-	if out := in.command("tables", "describe", topic); !strings.Contains(out, "korvet tables rewrite has") {
-		t.Error(out)
-	}
-	if out := in.command("tables", "rewrite", topic, "--cancel"); !strings.Contains(out, "the rewrite is cancelled") {
-		t.Error(out)
-	}
 }

@@ -74,11 +74,9 @@ func requireWholeAfter(t *testing.T, commit string, format int, step func(*insta
 	for _, verify := range checks {
 		verify()
 	}
-	if got := in.broker.Redis.Text("HGET", "korvet:meta", "format"); got != fmt.Sprint(format) {
-		t.Errorf("the format is %s without korvet upgrade, want %d", got, format)
-	}
+	requireFormat(t, "8", in.broker.Redis)
 
-	in.raiseFormat(format)
+	in.raiseFormat()
 	for _, verify := range in.raised {
 		verify()
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -89,6 +88,7 @@ func TestFormat2OpensWhole(t *testing.T) {
 
 	b.Kill9()
 	b.Upgrade()
+	requireFormat(t, "8", b.Redis)
 
 	end(kgo.TryCommit)
 	for _, topic := range ledgers {
@@ -168,26 +168,4 @@ func readCommitted(t *testing.T, addr, topic, last string) (values []string) {
 		}
 	}
 	return values
-}
-
-// Transactions span the brokers, so old and new ones deliver markers to each other while their workers share the topics.
-func TestFormat2BrokersAreUpgradedOneByOneUnderLoad(t *testing.T) {
-	old, tier := oldRelease(t, harness.Format2), "--korvet.storage.remote.path=file://"+t.TempDir()
-	redis := redistest.Start(t)
-	var brokers []*harness.Broker
-	var seeds []string
-	for id := range 3 {
-		args := []string{tier, secondTicks, fmt.Sprint("--korvet.broker.id=", id)}
-		b := harness.Start(t, harness.Options{Own: true, Binary: old, Redis: redis, Args: args})
-		brokers = append(brokers, b)
-		seeds = append(seeds, b.Addr)
-	}
-
-	l := startLoad(t, seeds)
-	l.exercise(t)
-	for _, b := range brokers {
-		b.Upgrade()
-		l.exercise(t)
-	}
-	l.finish(t)
 }

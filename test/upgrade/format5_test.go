@@ -58,29 +58,7 @@ func TestAClusteredTableOfFormat5IsContinued(t *testing.T) {
 	harness.Command(t, "tables", "verify", job.Topic, tier, "--redis-uri", b.Redis.URI())
 }
 
-func TestFormat5MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
-	cluster, l := startMembers(t, harness.Format5)
-	l.addFormat5Topic(t, cluster.Seeds())
-	l.exercise(t)
-
-	protect := []string{"topics", "alter", "years", "--config", topicconfig.DeletionProtection + "=true",
-		"-b", strings.Join(cluster.Seeds(), ",")}
-	upgradeMembers(t, cluster, l, func() {
-		if out, err := run(t, harness.Binary(t), protect...); err == nil {
-			t.Fatalf("a topic is protected although an old member would delete it: %s", out)
-		}
-	})
-
-	if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 5 to 9") {
-		t.Errorf("korvet upgrade: %s", out)
-	}
-	harness.Command(t, protect...)
-	l.exercise(t)
-
-	finishWithoutLoss(t, cluster, l)
-}
-
-func TestFormat5BrokersShareTopicsWithPinnedSettings(t *testing.T) {
+func TestTheSettingsThatFormat5HasPinnedAreRecognized(t *testing.T) {
 	const zstd = "--korvet.storage.local.compression.codec=zstd"
 	old := oldRelease(t, harness.Format5)
 	released := harness.Start(t, harness.Options{Own: true, Binary: old, Args: []string{zstd}})
@@ -98,8 +76,4 @@ func TestFormat5BrokersShareTopicsWithPinnedSettings(t *testing.T) {
 			}
 		}
 	}
-	b.Stop()
-
-	released.Restart()
-	check(t, setLayout(t, released.Addr, "later", "batch"))
 }

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,17 +35,4 @@ func (in *installation) writeProtected() func() {
 			in.Errorf("delete a protected topic: %v, want %v", err, kerr.TopicDeletionDisabled)
 		}
 	}
-}
-
-func TestFormat6MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
-	cluster, l := startMembers(t, harness.Format6)
-	l.addFormat5Topic(t, cluster.Seeds())
-	l.exercise(t)
-
-	upgradeMembers(t, cluster, l, func() {})
-	if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 6 to 9") {
-		t.Errorf("korvet upgrade: %s", out)
-	}
-
-	finishWithoutLoss(t, cluster, l)
 }

@@ -69,13 +69,3 @@ func (in *installation) writeStreamsGroup() func() {
 		}
 	}
 }
-
-func TestFormat7MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
-	cluster, l := startMembers(t, harness.Format7)
-	l.addFormat5Topic(t, cluster.Seeds())
-	l.exercise(t)
-
-	upgradeMembers(t, cluster, l, func() {})
-
-	finishWithoutLoss(t, cluster, l)
-}

@@ -16,10 +16,10 @@ import (
 
 func TestFormat8OpensWhole(t *testing.T) { requireOpensWhole(t, harness.Format8, 8) }
 
-// raiseFormat runs korvet upgrade on an installation of the format from.
-func (tt *typedTables) raiseFormat(from int) {
+// raiseFormat runs korvet upgrade on an installation that the korvet under test has started on.
+func (tt *typedTables) raiseFormat() {
 	out := harness.Command(tt.T, "upgrade", "--redis-uri", tt.broker.Redis.URI())
-	if !strings.Contains(out, fmt.Sprintf("from %d to %d", from, metadata.NewestFormat)) {
+	if !strings.Contains(out, fmt.Sprintf("from %d to %d", metadata.OldestFormat, metadata.NewestFormat)) {
 		tt.Fatalf("korvet upgrade: %s", out)
 	}
 }
@@ -127,7 +127,7 @@ func TestFormat8CanTakeOverAgainUntilTheFormatIsRaised(t *testing.T) {
 	in.writeRound(2, tables...)
 
 	in.broker.Upgrade()
-	in.raiseFormat(8)
+	in.raiseFormat()
 	for _, table := range tables {
 		in.requireRounds(2, table)
 	}
@@ -160,7 +160,7 @@ func TestFieldsThatFormat8LeftWithoutAColumnGetOne(t *testing.T) {
 	}
 
 	in.broker.Upgrade()
-	in.raiseFormat(8)
+	in.raiseFormat()
 	in.awaitRows(topic, "reviewer=kim", "reviewer")
 }
 
@@ -188,6 +188,32 @@ func TestFormat8MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 
 	finishWithoutLoss(t, cluster, l)
 	harness.Command(t, "tables", "verify", visits.Topic, "-b", strings.Join(cluster.Seeds(), ","))
+}
+
+// The user of 0.8.0 has never run korvet upgrade. Transactions span the brokers, so old and new ones deliver markers to
+// each other while their workers share the topics.
+func TestFormat8BrokersOnAnOlderFormatAreUpgradedOneByOneUnderLoad(t *testing.T) {
+	old, tier := oldRelease(t, harness.Format8), "--korvet.storage.remote.path=file://"+t.TempDir()
+	first := harness.Start(t, harness.Options{Own: true, Binary: harness.Release(t, harness.Format2), Args: []string{tier}})
+	first.Stop()
+	var brokers []*harness.Broker
+	var seeds []string
+	for id := range 3 {
+		args := []string{tier, secondTicks, fmt.Sprint("--korvet.broker.id=", id)}
+		b := harness.Start(t, harness.Options{Own: true, Binary: old, Redis: first.Redis, Args: args})
+		brokers = append(brokers, b)
+		seeds = append(seeds, b.Addr)
+	}
+	l := startLoad(t, seeds)
+	l.exercise(t)
+	requireFormat(t, "2", first.Redis)
+
+	for _, b := range brokers {
+		b.Upgrade()
+		requireFormat(t, "8", first.Redis)
+		l.exercise(t)
+	}
+	l.finish(t)
 }
 
 // visit is a JSON record with a date, a struct and a list.

@@ -26,45 +26,6 @@ const (
 	fastTicks = "--korvet.storage.worker.tick-interval=200ms"
 )
 
-func TestUpgradeWaitsForOldProcesses(t *testing.T) {
-	old := oldRelease(t, harness.Format1)
-	messages := redistest.Start(t)
-	args := []string{"--korvet.storage.local.redis.uri=" + messages.URI()}
-	b := harness.Start(t, harness.Options{Own: true, Binary: old, Args: args})
-	args = append(args, "--korvet.redis.uri="+b.Redis.URI())
-	expect := func(binary, command, want string, fails bool) {
-		t.Helper()
-		if out, err := run(t, binary, append(strings.Fields(command), args...)...); (err != nil) != fails || !strings.Contains(out, want) {
-			t.Fatalf("%s: error %v, want %q in:\n%s", command, err, want, out)
-		}
-	}
-	job := &harness.Job{Seeds: []string{b.Addr}, Topic: "orders", Partitions: 1, Value: order}
-	job.Create(t)
-	job.Produce(t, 1e5)
-	current, worker := harness.Binary(t), "worker --korvet.http.host=127.0.0.1 --korvet.http.port=0"
-	expect(current, "upgrade", b.Addr+" does not support storage format 9", true)
-	redistest.Eventually(t, "the old worker is named", func() bool {
-		out, _ := run(t, current, append(args, "upgrade")...)
-		return strings.Contains(out, "its lease ends in")
-	})
-
-	b.Upgrade()
-	expect(current, "upgrade --dry-run", "Nothing was changed", false)
-	expect(current, worker+" --korvet.storage.layout=batch", "korvet upgrade", true)
-	if err := setLayout(t, b.Addr, "orders", "batch"); !errors.Is(err, kerr.InvalidConfig) || !strings.Contains(err.Error(), "korvet upgrade") {
-		t.Fatalf("batch layout before the upgrade: %v", err)
-	}
-	expect(current, "upgrade", "from 1 to 9", false)
-	if err := setLayout(t, b.Addr, "orders", "batch"); err != nil {
-		t.Fatal(err)
-	}
-	expect(current, "upgrade", "already 9", false) // in both servers
-	expect(old, worker, "format 9 is newer than 1", true)
-	job.Produce(t, 1e5)
-	b.Restart()
-	job.Verify(t)
-}
-
 // The upgrade cannot see a broker whose heartbeats are late, or a worker that is waiting for the lease.
 func TestRunningOldProcessesNeitherSkipNorDropNewEntries(t *testing.T) {
 	old := oldRelease(t, harness.Format1)

@@ -16,6 +16,7 @@ import (
 
 // load runs transactions and a reader throughout an upgrade, on tiered topics of every layout.
 type load struct {
+	tier      string // the brokers' flag, if they are members
 	admin     *kadm.Client
 	jobs      []*harness.Job
 	cold      []string

@@ -41,7 +41,7 @@ func TestCellsThatFormat8GotWrongAreFilledAgain(t *testing.T) {
 	}
 
 	in.broker.Upgrade()
-	in.raiseFormat(8)
+	in.raiseFormat()
 	in.awaitRows("quoted", usualRows+"p=int(2)")
 	in.awaitRows("odd", usualRows+`_kafka_misfits={"p":"\"free\""}`)
 	in.awaitRows("mixed", "p=int(1); p=int(2); p=int(3)")

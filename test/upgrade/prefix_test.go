@@ -20,22 +20,13 @@ func startRelease(t *testing.T, commit string) (*typedTables, harness.Options) {
 	return in, options
 }
 
-// upgradeFor replaces the binary, and sets a topic setting that must be refused until the format is raised.
+// upgradeFor replaces the binary, and sets a topic setting that the release lacks.
 func (tt *typedTables) upgradeFor(topic, name, value string) {
-	set := func() kadm.AlterConfigsResponse {
-		change := []kadm.AlterConfig{{Name: name, Value: &value}}
-		return must(kadm.NewClient(connect(tt.T, tt.broker.Addr)).AlterTopicConfigs(tt.Context(), change, topic))(tt.T)[0]
-	}
-
 	tt.broker.Upgrade()
-	if refusal := set(); !strings.Contains(refusal.ErrMessage, "korvet upgrade") {
-		tt.Fatalf("before korvet upgrade: %+v", refusal)
-	}
 
-	harness.Command(tt.T, "upgrade", "--redis-uri", "redis://"+tt.broker.RedisAddr)
-	if err := set().Err; err != nil {
-		tt.Fatal(err)
-	}
+	admin := kadm.NewClient(connect(tt.T, tt.broker.Addr))
+	change := []kadm.AlterConfig{{Name: name, Value: &value}}
+	check(tt.T, must(admin.AlterTopicConfigs(tt.Context(), change, topic))(tt.T)[0].Err)
 }
 
 // requireRefusedBy sets the format back, so that the old release runs like a worker that was paused during the upgrade.

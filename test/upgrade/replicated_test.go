@@ -9,25 +9,45 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-func TestFormat4MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
-	cluster, l := startMembers(t, harness.Format4)
-	upgrade := slices.Concat([]string{"upgrade"}, cluster.Settings)
-	l.exercise(t)
+func TestMembersOfEarlierReleasesMustAllStopFirst(t *testing.T) {
+	for version, commit := range map[string]string{
+		"0.4.0": harness.Format4, "0.5.0": harness.Format5, "0.6.0": harness.Format6, "0.7.0": harness.Format7,
+	} {
+		t.Run(version, func(t *testing.T) {
+			cluster, l := startMembers(t, commit)
+			if version != "0.4.0" {
+				l.addFormat5Topic(t, cluster.Seeds())
+			}
+			l.exercise(t)
+			if version >= "0.6.0" {
+				harness.Command(t, "backup", "create", t.TempDir(), "--korvet.redis.data-dir="+cluster.Machines[0].DataDir, l.tier)
+			}
 
-	upgradeMembers(t, cluster, l, func() {
-		out, err := run(t, harness.Binary(t), upgrade...)
-		if err == nil || !strings.Contains(out, "does not support storage format 9") {
-			t.Fatalf("korvet upgrade with old members: error %v, output %s", err, out)
-		}
-	})
+			// The refused machine can return to its release.
+			m := cluster.Machines[0]
+			m.Stop()
+			m.Install(harness.Binary(t))
+			requireRefusedStart(t, m.Broker, "still running: member 1 at "+cluster.Addresses[1]+" with korvet "+version, stopAll)
+			m.Install(cluster.Binary)
+			m.Launch()
+			cluster.AwaitHealthy()
 
-	if out := harness.Command(t, upgrade...); !strings.Contains(out, "from 4 to 9") {
-		t.Errorf("korvet upgrade: %s", out)
+			for _, m := range cluster.Machines {
+				m.Stop()
+				m.Install(harness.Binary(t))
+			}
+			for _, m := range cluster.Machines {
+				m.Launch()
+			}
+			cluster.AwaitHealthy()
+			l.exercise(t)
+
+			if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 8 to 9") {
+				t.Errorf("korvet upgrade: %s", out)
+			}
+			finishWithoutLoss(t, cluster, l)
+		})
 	}
-	l.addFormat5Topic(t, cluster.Seeds())
-	l.exercise(t)
-
-	finishWithoutLoss(t, cluster, l)
 }
 
 // startMembers starts a release's replicated cluster, and a load on it.
@@ -37,7 +57,10 @@ func startMembers(t *testing.T, commit string) (*harness.Peers, *load) {
 	cluster := harness.NewPeers(t, 3)
 	cluster.Binary = old
 	cluster.Start(tier, secondTicks)
-	return cluster, startLoad(t, cluster.Seeds())
+
+	l := startLoad(t, cluster.Seeds())
+	l.tier = tier
+	return cluster, l
 }
 
 // upgradeMembers upgrades the primary first, so that the old release elects its successor and a new member follows an old

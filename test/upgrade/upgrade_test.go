@@ -74,6 +74,7 @@ func TestFormat1OpensWhole(t *testing.T) {
 
 	b.Kill9()
 	b.Upgrade()
+	requireFormat(t, "8", b.Redis)
 
 	if after := describe(); after != before || !strings.Contains(after, "segment.bytes=-1") {
 		t.Errorf("topics after the upgrade:\n%s\nbefore:\n%s", after, before)

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
@@ -166,7 +167,14 @@ func TestPassEndsOnceItsTopicIsNotCompacted(t *testing.T) {
 func TestPassEndsWithTheLease(t *testing.T) {
 	r := newRig(t)
 	h := startBlockedPass(r, t.Context())
-	r.Do("HSET", "korvet:storage:worker", "owner", "2/b", "fence", "9000000000000")
+
+	// Another worker has replaced this one, and taken all buckets.
+	r.Do("DEL", leasesKey)
+	takeover := leases.Request{Key: leasesKey, Owner: "2/b", LengthMs: 60_000, Held: make([]int64, topicbucket.Count)}
+	if _, err := (leases.Store{Client: r.LocalStore.Client}).Lease(t.Context(), takeover); err != nil {
+		t.Fatal(err)
+	}
+
 	ends := r.storage.leases.current.Load().ends
 	r.storage.now = func() time.Time { return ends }
 	var other *redisstream.HeldError

@@ -125,7 +125,8 @@ func TestLeaseTakenOverFromDeadProcessIsRespected(t *testing.T) {
 	b := newFixture(t)
 	b.mustLease("a", 60_000, 0)
 	gone := func(owner string) bool {
-		b.Do("HSET", leaseKey, "owner", "c") // c takes the lease between b's two script calls
+		// c takes the lease between b's two script calls.
+		b.Do("HSET", leaseKey, "w:c", b.Text("HGET", leaseKey, "w:a"), "b:0", "9000000000000 c")
 		return owner == "a"
 	}
 	_, err := onlyBucket(b.store.Lease(t.Context(),

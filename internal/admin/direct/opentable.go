@@ -24,27 +24,32 @@ type Table struct {
 
 // OpenTable finds a table by its own name or its topic's. version is that of this program.
 func (s *Storage) OpenTable(ctx context.Context, name, version string) (*Table, error) {
-	if err := s.Follower().Follow(ctx); err != nil {
+	entries, topics, hint, err := s.listTables(ctx, version)
+	if err != nil {
 		return nil, err
+	}
+
+	entry, topic := findTable(entries, topics, name)
+	if topic == nil {
+		return nil, NoTableError(name)
+	}
+	return &Table{Table: s.openEntry(entry, hint), Topic: topic, allTopics: topics}, nil
+}
+
+// listTables returns the tables' entries, the topics with resolved settings, and the hint for openEntry.
+func (s *Storage) listTables(ctx context.Context, version string) ([]metadata.Table, []*metadata.Topic, chain.Hint, error) {
+	if err := s.Follower().Follow(ctx); err != nil {
+		return nil, nil, nil, err
 	}
 
 	restorer := s.Metadata(version)
 	stored, err := restorer.ReadState(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, nil, err
 	}
 
 	topics, err := backend.ResolvedTopics(ctx, s.cfg, s.Redis)
-	if err != nil {
-		return nil, err
-	}
-
-	entry, topic := findTable(stored.Tables, topics, name)
-	if topic == nil {
-		return nil, NoTableError(name)
-	}
-
-	return &Table{Table: s.openEntry(entry, restorer.Hint(s.cfg.Redis.Timeout)), Topic: topic, allTopics: topics}, nil
+	return stored.Tables, topics, restorer.Hint(s.cfg.Redis.Timeout), err
 }
 
 // NoTableError is the error for a name that no topic with a table has.

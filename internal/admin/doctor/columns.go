@@ -115,7 +115,7 @@ func gapFindings(topic *metadata.Topic, gaps inspect.ColumnGaps) (findings []Fin
 	case formatRemoved && leftover != "":
 		findings = append(findings, check.Warn(
 			"the table's format was removed, so new fields get no columns; these are still filled: "+leftover,
-			"run 'korvet topics alter "+topic.Name+" --table json' (or auto, schema, debezium or raw), "+
+			"run 'korvet topics alter "+topic.Name+" --table json' (or debezium or raw), "+
 				"and add its settings to any tool that manages the topic"))
 	}
 	return findings

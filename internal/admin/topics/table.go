@@ -23,14 +23,10 @@ func TableKind(c *topicconfig.Effective) string {
 		return "debezium"
 	case format.Flattened:
 		return topicconfig.FlattenedUnwrap
-	case format.Auto:
-		return topicconfig.AutoFormat
-	case format.ValueSchema:
-		return "schema"
-	case format.RawValues || !c.RemoteTypedColumns:
+	case format.RawValues:
 		return "raw"
 	}
-	return "json"
+	return topicconfig.AutoFormat
 }
 
 // TableWarning says so if a topic has a setting for a table, but no table. It returns "" otherwise.

@@ -127,7 +127,7 @@ func (l *fileLoad) openTable(ctx context.Context, d destination) {
 		return
 	}
 
-	l.Input.CSV.Auto = destination(topic.Settings).isAuto() && topic.Encoders.Value == nil
+	l.Input.CSV.Auto = topic.Encoders.Value == nil
 	l.table = tablecheck.New(topic, l.Input.warnOnce)
 	if !d.hasColumns() || !l.readsTable() {
 		return

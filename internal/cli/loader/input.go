@@ -251,9 +251,9 @@ func parseJSONRecord(text []byte) (*kgo.Record, error) {
 }
 
 // checkDateOrder checks --date-order, whose meaning depends on the topic.
-func (i *Input) checkDateOrder(isAuto bool) error {
-	if i.CSV.DateOrder != 0 && len(i.CSV.DateColumns) == 0 && !isAuto {
-		return errors.New("--date-order needs --date-column, unless the topic has --table auto")
+func (i *Input) checkDateOrder(isTyped bool) error {
+	if i.CSV.DateOrder != 0 && len(i.CSV.DateColumns) == 0 && !isTyped {
+		return errors.New("--date-order needs --date-column, unless the topic has a typed table")
 	}
 	return nil
 }

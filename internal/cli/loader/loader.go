@@ -67,8 +67,8 @@ func (o *Options) Load(ctx context.Context, e *process.Env, topic string) (*Resu
 	}
 	defer p.client.Close()
 
-	mayBecomeAuto := o.DryRun && !p.destination.hasColumns() // A dry run then shows the columns of an auto table.
-	if err := o.Input.checkDateOrder(p.destination.isAuto() || mayBecomeAuto); err != nil {
+	isTyped := p.destination.hasColumns() || o.DryRun // A dry run shows the columns that a typed table would have.
+	if err := o.Input.checkDateOrder(isTyped); err != nil {
 		return nil, usage.Error(err)
 	}
 

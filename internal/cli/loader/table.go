@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/schemas"
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/cli/process"
+	"github.com/korvet-io/korvet/internal/cli/tablecheck"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
@@ -23,8 +24,8 @@ import (
 type destination map[string]string
 
 func readDestination(ctx context.Context, client *kgo.Client, topic string) destination {
-	values, _ := topics.SettingValues(ctx, kadm.NewClient(client), topic)
-	return values
+	settings, _ := topics.Settings(ctx, kadm.NewClient(client), topic)
+	return tablecheck.SettingValues(settings)
 }
 
 // limit returns max.message.bytes, or 0 if that is unknown.
@@ -51,8 +52,6 @@ func (d destination) hasColumns() bool {
 	isUnwrapped := !slices.Contains([]string{"", "none"}, d.table("value.unwrap"))
 	return hasValueFormat || isUnwrapped || d.table("columns") != ""
 }
-
-func (d destination) isAuto() bool { return d.table("value.format") == topicconfig.AutoFormat }
 
 // expectsSchema reports whether the topic's table or its validation asks for keys or values with a registered schema.
 func (d destination) expectsSchema(part schema.Part) bool {

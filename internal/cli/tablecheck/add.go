@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
@@ -22,7 +23,7 @@ const (
 	RetypesNew      Effect = iota // a column of numbers or booleans that the same input has added becomes text
 	RetypesExisting               // one that the table had before becomes text
 	IsLost                        // the value is null, because the column's type is fixed
-	IsOdd                         // it is null in an auto table, for as long as such values are rare
+	IsOdd                         // it is null, for as long as such values are rare
 )
 
 // Conflict is a value that does not have its column's type.
@@ -71,7 +72,7 @@ func (t *Table) Add(ctx context.Context, line int, r *kgo.Record, text []byte) (
 
 	in := input{line, record.Record{Key: r.Key, Value: r.Value}, text}
 	switch {
-	case t.records > 0 || !t.set.Auto():
+	case t.records > 0:
 		return t.add(ctx, in)
 	case t.odd.wait(in):
 		return t.addWaiting(ctx)
@@ -81,16 +82,11 @@ func (t *Table) Add(ctx context.Context, line int, r *kgo.Record, text []byte) (
 
 // EndInput returns the conflicts that show only after the last record of a file or a pipe.
 func (t *Table) EndInput(ctx context.Context) ([]Conflict, error) {
-	if !t.set.Auto() {
-		return nil, nil
-	}
-
 	conflicts, err := t.addWaiting(ctx)
 	return append(conflicts, t.review()...), err
 }
 
 func (t *Table) add(ctx context.Context, in input) ([]Conflict, error) {
-	before := t.columns
 	cells, changed, err := t.split(ctx, in.record)
 	if err != nil {
 		return nil, err
@@ -104,19 +100,12 @@ func (t *Table) add(ctx context.Context, in input) ([]Conflict, error) {
 	t.records++
 	t.bytes += len(in.record.Value)
 
-	var conflicts []Conflict
-	if t.set.Auto() {
-		t.countValues(in.line)
-	} else {
-		t.warnOfBlankStart(changed)
-	}
-	if changed && !t.set.Auto() {
-		conflicts = t.retyped(before, cells)
-	}
-	if hasUnfit {
-		conflicts = append(conflicts, t.lost(cells, in.text)...)
+	t.countValues(in.line)
+	if !hasUnfit {
+		return nil, nil
 	}
 
+	conflicts := t.lost(cells, in.text)
 	for i := range conflicts {
 		conflicts[i].Line = in.line
 	}
@@ -131,16 +120,13 @@ func (t *Table) isSettledBySchema() bool {
 // usesSchema reports whether the records have a schema from which the table takes its columns.
 func (t *Table) usesSchema() bool {
 	format := t.set.Format()
-	return t.topic.Encoders.Value != nil && (format.ValueSchema || format.Auto)
+	return t.topic.Encoders.Value != nil && !format.RawValues && !format.Debezium
 }
 
 // split returns a record's cells, after changing the columns to hold it.
 func (t *Table) split(ctx context.Context, r record.Record) (cells []datafile.Cell, changed bool, err error) {
 	t.current = r
-	cells, fits, err := t.shredder.Split(ctx, t.schemas, &t.current)
-	if err == nil && !fits {
-		t.learn(ctx, t.current)
-	}
+	cells, err = t.shredder.SplitAndLearn(ctx, t.schemas, &t.current)
 	if err != nil || !t.shredder.Stale() {
 		return cells, false, err
 	}
@@ -148,13 +134,6 @@ func (t *Table) split(ctx context.Context, r record.Record) (cells []datafile.Ce
 	t.refresh()
 	cells, _, err = t.shredder.Split(ctx, t.schemas, &t.current)
 	return cells, true, err
-}
-
-func (t *Table) learn(ctx context.Context, r record.Record) {
-	if t.records < sampleRecords && !t.set.Auto() {
-		r.Value = t.withoutBlanks(r.Value)
-	}
-	t.shredder.Learn(ctx, t.schemas, slices.Values([]*record.Record{&r}))
 }
 
 // noteFilled notes the columns that get their first value, and warns of those whose field's name means another column.
@@ -172,14 +151,17 @@ func (t *Table) noteFilled(cells []datafile.Cell) {
 
 		t.filled[i] = true
 		isFirst := t.fields.fill(c.Field, t.records+1, t.bytes)
-		if isFirst && typedcolumns.Shadowed(c.Field, t.topic.prefix()) {
+		if isFirst && typedcolumns.Shadowed(c.Field, t.prefix) {
 			shadowed = append(shadowed, c.Field)
 		}
 	}
 
 	switch {
 	case len(shadowed) == 0:
-	case t.topic.prefix() == "":
+	case t.prefix == "" && !t.topic.choosesPrefix():
+		t.warn("shadowed "+shadowed[0], fmt.Sprintf("the records have the field %s, so Kafka's columns get the prefix %s",
+			quoteAll(shadowed), topicconfig.AutoPrefix))
+	case t.prefix == "":
 		t.warn("shadowed "+shadowed[0], typedcolumns.ShadowedAdvice(t.topic.Name, shadowed))
 	default:
 		t.warn("shadowed "+shadowed[0], fmt.Sprintf("in SQL, %s will mean Kafka's own data: for the records' fields, "+
@@ -187,34 +169,8 @@ func (t *Table) noteFilled(cells []datafile.Cell) {
 	}
 }
 
-// retyped lists the columns that the last record has turned into text. A schema that does so is no accident.
-func (t *Table) retyped(before []typedcolumns.Column, cells []datafile.Cell) (conflicts []Conflict) {
-	types := map[string]string{}
-	for _, c := range before {
-		if c.Kind != datafile.String && !c.FromSchema() {
-			types[c.Name] = typedcolumns.TypeName(c.Type())
-		}
-	}
-
-	for i, c := range t.columns {
-		if c.Kind != datafile.String || types[c.Name] == "" {
-			continue
-		}
-		conflict := Conflict{Field: c.Field, Type: types[c.Name], Value: fmt.Sprintf("%.40q", cells[i].Bytes)}
-		if slices.Contains(t.existing, c.Name) {
-			conflict.Effect = RetypesExisting
-		}
-		conflicts = append(conflicts, conflict)
-	}
-	return conflicts
-}
-
 // lost lists the values of the last record that their declared types reject.
 func (t *Table) lost(cells []datafile.Cell, text []byte) (conflicts []Conflict) {
-	if t.topic.Encoders.Value != nil && !slices.Contains(t.filled, true) && !t.set.Format().Decodes() {
-		return nil // The table cannot read the record at all.
-	}
-
 	for i := range t.columns {
 		c := &t.columns[i]
 		if cells[i].Valid || !c.Declared() || c.Source != typedcolumns.Value {

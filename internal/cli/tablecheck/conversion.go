@@ -6,15 +6,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
+	"io"
 	"slices"
-	"strings"
+	"text/tabwriter"
 
 	"github.com/apache/iceberg-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -31,16 +32,39 @@ const (
 	previewRecords = 10_000
 )
 
-// ErrAlreadyAuto means that a table needs no conversion.
-var ErrAlreadyAuto = errors.New("the table is an auto table already")
-
-// Conversion says what becomes of a table's columns if it is made an auto table.
+// Conversion says what becomes of a table's columns when it is converted.
 type Conversion struct {
 	Topic   string         `json:"topic"`
 	Changes []ColumnChange `json:"changes"`
 	// The types follow from Records records. Complete means that the topic has no others.
 	Records  int  `json:"records"`
 	Complete bool `json:"complete"`
+}
+
+// Caveat returns the warning for a conversion that follows from a sample, or "".
+func (c *Conversion) Caveat() string {
+	if c.Complete {
+		return ""
+	}
+	return fmt.Sprintf("the new types of %s follow from %d of its records, and others may change them", c.Topic, c.Records)
+}
+
+// Print lists the changes.
+func (c *Conversion) Print(out io.Writer) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "COLUMN\tTYPE\tNEW NAME\tNEW TYPE")
+	for _, change := range c.Changes {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", escape.Line(cmp.Or(change.Name, "-")), escape.Line(cmp.Or(change.Type, "-")),
+			ifChanged(change.Name, change.NewName), ifChanged(change.Type, change.NewType))
+	}
+	return w.Flush()
+}
+
+func ifChanged(before, after string) string {
+	if before == after {
+		return "-"
+	}
+	return escape.Line(after)
 }
 
 // ColumnChange is a column before and after a conversion. A new column has no former name and type.
@@ -51,114 +75,86 @@ type ColumnChange struct {
 	NewType string `json:"new_type"`
 }
 
-// NewName returns the name that a column gets, or "" if it keeps its name.
-func (c *Conversion) NewName(column string) string {
-	for _, change := range c.Changes {
-		if column != "" && strings.EqualFold(change.Name, column) && change.NewName != change.Name {
-			return change.NewName
-		}
-	}
-	return ""
+// Stored is a table as it is stored, with some of its topic's records.
+type Stored struct {
+	Schema   *iceberg.Schema
+	Limits   typedcolumns.Limits
+	Records  []record.Record
+	Complete bool // the topic has no other records
 }
 
-// PreviewConversion works out a conversion from the table's schema and some of the topic's records.
-func PreviewConversion(ctx context.Context, client *kgo.Client, topic Topic) (*Conversion, error) {
+// ErrNoTable means that a topic's table does not exist yet.
+var ErrNoTable = errors.New("there is no table yet")
+
+// ReadStored asks the broker for a topic's table. The result has no records.
+func ReadStored(ctx context.Context, client *kgo.Client, topic string) (*Stored, error) {
 	var report reportwire.Columns
-	if err := kafkaadmin.ReadReport(ctx, client, reportwire.ColumnsPrefix+topic.Name, &report); err != nil {
+	if err := kafkaadmin.ReadReport(ctx, client, reportwire.ColumnsPrefix+topic, &report); err != nil {
 		return nil, err
 	}
 	if report.Schema == nil {
-		return nil, fmt.Errorf("the topic %s has no table yet: give it one with 'korvet topics alter %[1]s --table auto'", topic.Name)
+		return nil, ErrNoTable
 	}
 
-	before := new(iceberg.Schema)
-	if err := json.Unmarshal(report.Schema, before); err != nil {
+	s := &Stored{Schema: new(iceberg.Schema), Limits: typedcolumns.Limits{Columns: report.MaxColumns, NameBytes: report.MaxNameBytes}}
+	if err := json.Unmarshal(report.Schema, s.Schema); err != nil {
 		return nil, fmt.Errorf("decode the table's schema: %w", err)
 	}
-	if typedcolumns.IsAuto(before) && topic.Settings[topicconfig.ValueFormatName] == topicconfig.AutoFormat {
-		return nil, ErrAlreadyAuto
-	}
-
-	p := &preview{topic: topic, limits: typedcolumns.Limits{Columns: report.MaxColumns, NameBytes: report.MaxNameBytes}}
-	complete, err := p.readRecords(ctx, client)
-	if err != nil {
-		return nil, err
-	}
-	changes, err := p.changes(ctx, before)
-	return &Conversion{Topic: topic.Name, Changes: changes, Records: len(p.records), Complete: complete}, err
+	return s, nil
 }
 
-type preview struct {
-	topic   Topic
-	limits  typedcolumns.Limits
-	records []record.Record
-}
-
-// readRecords reads the sample, and reports whether that is the whole topic.
-func (p *preview) readRecords(ctx context.Context, client *kgo.Client) (complete bool, _ error) {
+// ReadRecords reads a sample of the topic.
+func (s *Stored) ReadRecords(ctx context.Context, client *kgo.Client, topic string) error {
 	var firstEnds map[int32]int64
 	keep := func(r *kgo.Record) error {
 		if r.Offset >= firstEnds[r.Partition] {
-			p.records = append(p.records, record.Record{Key: r.Key, Value: r.Value})
+			s.Records = append(s.Records, record.Record{Key: r.Key, Value: r.Value})
 		}
 		return nil
 	}
 
-	query := messages.Query{Topic: p.topic.Name, From: messages.Resume(nil), MaxBytes: previewBytes}
+	query := messages.Query{Topic: topic, From: messages.Resume(nil), MaxBytes: previewBytes}
 	progress, err := messages.Read(ctx, client, query, keep)
-	if err != nil || progress.AtEnd {
-		return progress.AtEnd, err
+	s.Complete = progress.AtEnd
+	if err != nil || s.Complete {
+		return err
 	}
 
 	firstEnds = progress.Next
 	query.From = messages.BeforeEnd(previewRecords)
 	_, err = messages.Read(ctx, client, query, keep)
-	return false, err
+	return err
 }
 
-// settle returns a table's schema once it has the sample, under a topic's settings. Records with a schema add nothing,
-// since their columns are the same in every kind of table.
-func (p *preview) settle(ctx context.Context, table *iceberg.Schema, settings map[string]string) (*iceberg.Schema, error) {
-	t := New(Topic{Name: p.topic.Name, Settings: settings}, nil)
-	t.use(typedcolumns.NewSet(table, table.HighestFieldID(), p.limits))
+// Preview works out what becomes of the table's columns under a topic's settings. Records with a schema add nothing,
+// since their columns keep their types.
+func (s *Stored) Preview(ctx context.Context, topic Topic) (*Conversion, error) {
+	config := topic.config()
+	columns := typedcolumns.NewSet(s.Schema, 0, s.Limits).Columns()
+	after := topic.converted(s.Schema)
 
-	set, err := t.set.Settled(ctx, noSchemas{}, func(yield func(int32, *record.Record) bool) {
-		for i := 0; i < len(p.records) && yield(0, &p.records[i]); i++ {
+	set := typedcolumns.NewSet(after, after.HighestFieldID(), s.Limits)
+	decoding := typedcolumns.Decoding{Generation: 1, Flattening: config.Flattening(topicconfig.Flattening{})}
+	set.SetDecoding(decoding.Converted(columns, config.AsksForSchemas()))
+	set.SetFormat(typedcolumns.Format(config.ColumnFormat()))
+	set.Declare(config.DeclaredColumns())
+
+	set, err := set.Settled(ctx, noSchemas{}, func(yield func(int32, *record.Record) bool) {
+		for i := 0; i < len(s.Records) && yield(0, &s.Records[i]); i++ {
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
-	return typedcolumns.Evolve(table, set.Columns()), nil
+
+	after = topic.withPrefix(typedcolumns.Evolve(after, set.Columns()))
+	return &Conversion{Topic: topic.Name, Changes: changesBetween(s.Schema, after), Records: len(s.Records), Complete: s.Complete}, nil
 }
 
 type noSchemas struct{}
 
 func (noSchemas) Schema(context.Context, schema.ID) (*schema.Schema, error) {
 	return nil, schema.ErrNotFound
-}
-
-func (p *preview) changes(ctx context.Context, table *iceberg.Schema) ([]ColumnChange, error) {
-	before, err := p.settle(ctx, table, p.topic.Settings)
-	if err != nil {
-		return nil, err
-	}
-
-	settings := maps.Clone(p.topic.Settings)
-	settings[topicconfig.ValueFormatName] = topicconfig.AutoFormat
-	after := typedcolumns.ToAuto(before, before.HighestFieldID(), p.topic.AutoPrefix(), p.dropsValues())
-	after, err = p.settle(ctx, after, settings)
-	if err != nil {
-		return nil, err
-	}
-	return changesBetween(before, after), nil
-}
-
-// AutoPrefix returns the prefix of Kafka's columns once the table is an auto table.
-func (t Topic) AutoPrefix() string { return cmp.Or(t.prefix(), topicconfig.AutoPrefix) }
-
-func (p *preview) dropsValues() bool {
-	return p.topic.Settings[topicconfig.HistoryValues] == topicconfig.DropValues
 }
 
 // changesBetween pairs the columns of two schemas by their fields, and lists those that differ.
@@ -173,7 +169,7 @@ func changesBetween(before, after *iceberg.Schema) []ColumnChange {
 	later := typedcolumns.NewSet(after, 0, typedcolumns.Limits{}).Columns()
 	paired := map[int]bool{}
 	for _, c := range typedcolumns.NewSet(before, 0, typedcolumns.Limits{}).Columns() {
-		if next := successor(c, later); next != nil {
+		if next := successor(c, later); next != nil && c.Role != typedcolumns.Retired && !c.IsPending() {
 			add(ColumnChange{c.Name, typedcolumns.TypeName(c.Type()), next.Name, typedcolumns.TypeName(next.Type())})
 			paired[next.ID] = true
 		}

@@ -14,12 +14,10 @@ const (
 
 // field is a top-level field of the records.
 type field struct {
-	name     string
-	hasValue bool
-	// firstRecord is the number of the first record that filled the field's column, or 0. bytesBefore is the size of the
-	// values before that record.
-	firstRecord, bytesBefore int
-	bytesBeforeName          int // the same for the first record that has the field, even as null
+	name        string
+	hasValue    bool
+	firstRecord int // the number of the first record that filled the field's column, or 0
+	bytesBefore int // the size of the values before the first record that has the field, even as null
 }
 
 // fields lists fields in the order of their first appearance.
@@ -27,8 +25,7 @@ type fields struct {
 	list   []*field
 	byName map[string]*field
 
-	ignoresCase bool              // a field also fills a column whose name differs in case
-	byFold      map[string]*field // the first field of each name in lower case
+	byFold map[string]*field // the first field of each name in lower case
 }
 
 func (s *fields) add(name string, bytesBefore int) *field {
@@ -37,7 +34,7 @@ func (s *fields) add(name string, bytesBefore int) *field {
 		s.byFold = map[string]*field{}
 	}
 
-	f := &field{name: name, bytesBeforeName: bytesBefore}
+	f := &field{name: name, bytesBefore: bytesBefore}
 	s.list = append(s.list, f)
 	s.byName[name] = f
 	if folded := autotype.Fold(name); s.byFold[folded] == nil {
@@ -62,7 +59,7 @@ func (s *fields) addMembers(object []byte, bytesBefore int) {
 // fill notes that a record fills a field's column, and reports whether it is the first to do so.
 func (s *fields) fill(name string, record, bytesBefore int) bool {
 	f := s.byName[name]
-	if f == nil && s.ignoresCase {
+	if f == nil {
 		f = s.byFold[autotype.Fold(name)]
 	}
 	if f == nil {
@@ -73,6 +70,5 @@ func (s *fields) fill(name string, record, bytesBefore int) bool {
 	}
 
 	f.firstRecord = record
-	f.bytesBefore = bytesBefore
 	return true
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 )
 
-// An auto table gives a field the type of nearly all its values. The model therefore chooses its first columns from many
+// A table gives a field the type of nearly all its values. The model therefore chooses its first columns from many
 // records at once, and says only at the end of an input what becomes of the odd values.
 
 // oddValues is the state for that. The zero value is ready.
@@ -79,7 +79,7 @@ func (t *Table) learnWaiting(ctx context.Context) []input {
 	return waiting
 }
 
-// visitFields calls visit for each column whose type is inferred by the rules of an auto table, and its nested fields.
+// visitFields calls visit for each column whose type is inferred, and its nested fields.
 func (t *Table) visitFields(visit func(c *typedcolumns.Column, f *datafile.Column, path string)) {
 	for i := range t.columns {
 		if c := &t.columns[i]; c.Auto() {

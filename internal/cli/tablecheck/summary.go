@@ -29,8 +29,6 @@ type Column struct {
 
 // Columns lists the records' fields in their order.
 func (t *Table) Columns() []Column {
-	t.learnBlanks()
-
 	byField := map[string][]Column{}
 	byFold := map[string]Column{}
 	for _, c := range t.set.Columns() {
@@ -47,7 +45,7 @@ func (t *Table) Columns() []Column {
 		switch {
 		case byField[f.name] != nil:
 			list = append(list, byField[f.name]...)
-		case isSimilar && t.fields.ignoresCase:
+		case isSimilar:
 			list = append(list, Column{f.name, similar.Name, similar.Type})
 		case t.needsColumn(f):
 			list = append(list, Column{Field: f.name})
@@ -60,10 +58,10 @@ func (t *Table) Columns() []Column {
 // envelope, or where a schema may know the field by another name.
 func (t *Table) needsColumn(f *field) bool {
 	format := t.set.Format()
-	if t.usesSchema() && !format.Debezium {
+	if t.usesSchema() {
 		return t.isFull() || len(f.name) > t.limits.NameBytes
 	}
-	return !format.ValueSchema && !format.Debezium && !format.Flattened
+	return !format.Debezium && !format.Flattened
 }
 
 func (t *Table) isFull() bool { return len(t.columns) >= t.limits.Columns }
@@ -90,11 +88,7 @@ func (t *Table) WarnOfGaps() {
 	t.warnOfLack(surplus, fmt.Sprintf("it can have at most %d typed columns: raise the server's %smax-columns",
 		t.limits.Columns, limitSettings))
 	t.warnOfLack(empty, "a column is added with its first value: to add it now, "+t.declaration(empty))
-	if t.set.Auto() {
-		t.warnOfLack(unread, "it cannot read the name or the values")
-	} else {
-		t.warnOfLack(unread, "it cannot read the name or the values; for records with a schema, it needs --table schema")
-	}
+	t.warnOfLack(unread, "it cannot read the name or the values")
 	t.warnOfLate()
 }
 
@@ -126,14 +120,10 @@ func (t *Table) warnOfLate() {
 			continue
 		}
 
-		bytesBefore := f.bytesBefore
-		if t.set.Auto() { // Null gives a field its place.
-			bytesBefore = f.bytesBeforeName
-		}
-		if bytesBefore-earliest > lateBytes {
+		if f.bytesBefore-earliest > lateBytes {
 			late = append(late, f.name)
 		}
-		earliest = min(earliest, bytesBefore)
+		earliest = min(earliest, f.bytesBefore)
 	}
 	if len(late) == 0 {
 		return

@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
@@ -34,14 +35,50 @@ const (
 type Topic struct {
 	Name     string
 	Settings map[string]string
-	Encoders messages.Encoders // of the records
-	Records  int64             // how many it has had, which is at least the number of the table's rows
+	Config   *topicconfig.Effective // may be nil if Settings include the server's defaults
+	Encoders messages.Encoders      // of the records
+	Records  int64                  // how many it has had, which is at least the number of the table's rows
+}
+
+// SettingValues returns a topic's settings by name, without the column prefix unless the topic has chosen one.
+func SettingValues(settings []topics.Setting) map[string]string {
+	values := map[string]string{}
+	for _, s := range settings {
+		if s.Name != topicconfig.ColumnPrefixName || s.Value != "" || s.Source == "topic" {
+			values[s.Name] = s.Value
+		}
+	}
+	return values
+}
+
+func (t Topic) choosesPrefix() bool {
+	_, chosen := t.Settings[topicconfig.ColumnPrefixName]
+	return chosen
 }
 
 func (t Topic) prefix() string { return t.Settings[topicconfig.ColumnPrefixName] }
 
-func (t Topic) isAuto() bool {
-	return t.Settings[topicconfig.ValueFormatName] == topicconfig.AutoFormat
+func (t Topic) config() topicconfig.Effective {
+	if t.Config != nil {
+		return *t.Config
+	}
+
+	settings, _ := topicconfig.New(topicconfig.Options{RemoteStorage: true}) // Only defaults and patterns can be wrong.
+	return settings.Effective(t.Name, t.Settings)
+}
+
+// converted returns a table's schema once the storage worker has made it a typed table with the topic's prefix.
+func (t Topic) converted(table *iceberg.Schema) *iceberg.Schema {
+	dropsValues := t.Settings[topicconfig.HistoryValues] == topicconfig.DropValues
+	table = typedcolumns.Convert(table, typedcolumns.Conversion{LastID: table.HighestFieldID(), KeepsTwins: dropsValues})
+	return t.withPrefix(table)
+}
+
+func (t Topic) withPrefix(table *iceberg.Schema) *iceberg.Schema {
+	if t.choosesPrefix() {
+		return typedcolumns.WithPrefix(table, t.prefix())
+	}
+	return typedcolumns.WithPrefix(table, typedcolumns.PrefixFor(table))
 }
 
 // Table is a model of a topic's table. It is not safe for concurrent use.
@@ -50,6 +87,7 @@ type Table struct {
 	warn    func(kind, text string)
 	schemas schema.Source
 	limits  typedcolumns.Limits
+	prefix  string // of Kafka's columns
 
 	set      *typedcolumns.Set
 	shredder *typedcolumns.Shredder
@@ -57,10 +95,9 @@ type Table struct {
 	filled   []bool                // by position in columns: a record has had a value
 
 	existing []string      // the names of the columns before the first record
-	blanks   []string      // the quoted names of fields that may still need a column
 	current  record.Record // is reused for each record
 	fields   fields
-	odd      oddValues // only for an auto table
+	odd      oddValues
 	records  int
 	bytes    int
 }
@@ -68,24 +105,16 @@ type Table struct {
 // New returns a table that has only its declared columns. Warnings of the same kind repeat each other.
 func New(topic Topic, warn func(kind, text string)) *Table {
 	t := &Table{
-		topic: topic, warn: warn, schemas: ownSchemas(topic.Encoders),
+		topic: topic, warn: warn, schemas: ownSchemas(topic.Encoders), prefix: topic.prefix(),
 		limits: typedcolumns.Limits{Columns: defaultColumns, NameBytes: defaultNameBytes},
 	}
-	t.use(t.emptySet())
+	t.use(typedcolumns.NewEmptySet(t.prefix, t.limits))
 	return t
-}
-
-func (t *Table) emptySet() *typedcolumns.Set {
-	if t.topic.isAuto() {
-		return typedcolumns.NewEmptyAutoSet(t.topic.prefix(), t.limits)
-	}
-	return typedcolumns.NewEmptySet(t.topic.prefix(), t.limits)
 }
 
 // use applies the topic's settings to a set of columns, and makes it the table's.
 func (t *Table) use(set *typedcolumns.Set) {
-	settings, _ := topicconfig.New(topicconfig.Options{RemoteStorage: true}) // Only defaults and patterns can be wrong.
-	config := settings.Effective(t.topic.Name, t.topic.Settings)
+	config := t.topic.config()
 	subjects := config.TableSubjects(topicconfig.Subjects{})
 
 	set.SetTopic(t.topic.Name)
@@ -97,7 +126,6 @@ func (t *Table) use(set *typedcolumns.Set) {
 	set.Declare(config.DeclaredColumns())
 
 	t.set = set
-	t.fields.ignoresCase = set.Auto()
 	t.refresh()
 }
 
@@ -123,12 +151,7 @@ func (t *Table) ReadExisting(ctx context.Context, client *kgo.Client) error {
 	}
 
 	learn := func(r *kgo.Record) error {
-		in := input{record: record.Record{Key: r.Key, Value: r.Value}}
-		if !t.set.Auto() {
-			_, _, err := t.split(ctx, in.record)
-			return err
-		}
-		if t.odd.wait(in) {
+		if t.odd.wait(input{record: record.Record{Key: r.Key, Value: r.Value}}) {
 			t.learnWaiting(ctx)
 		}
 		return nil
@@ -140,14 +163,13 @@ func (t *Table) ReadExisting(ctx context.Context, client *kgo.Client) error {
 		_, err = messages.Read(ctx, client, query, learn)
 	}
 	t.learnWaiting(ctx)
-	t.learnBlanks()
 	return err
 }
 
 func (t *Table) useReport(report reportwire.Columns) error {
 	t.limits = typedcolumns.Limits{Columns: report.MaxColumns, NameBytes: report.MaxNameBytes}
 	if report.Schema == nil {
-		t.use(t.emptySet())
+		t.use(typedcolumns.NewEmptySet(t.prefix, t.limits))
 		return nil
 	}
 
@@ -157,12 +179,8 @@ func (t *Table) useReport(report reportwire.Columns) error {
 	}
 
 	// The worker may have yet to apply the settings.
-	if t.topic.isAuto() && !typedcolumns.IsAuto(current) {
-		current = typedcolumns.ToAuto(current, current.HighestFieldID(), t.topic.prefix(), false)
-	}
-	if typedcolumns.FixedNames(current).Prefix != t.topic.prefix() {
-		current = typedcolumns.WithPrefix(current, t.topic.prefix())
-	}
+	current = t.topic.converted(current)
+	t.prefix = typedcolumns.FixedNames(current).Prefix
 
 	for _, f := range current.Fields() {
 		t.existing = append(t.existing, f.Name)

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"text/tabwriter"
+	"maps"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,7 +14,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/cli/connection"
-	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/cli/output"
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/cli/tablecheck"
@@ -38,10 +37,9 @@ func newConvert(e *process.Env) *cobra.Command {
 	var f convertFlags
 	cmd := &cobra.Command{
 		Use:   "convert TOPIC",
-		Short: "Make a topic's table an auto table, and list the columns that change",
-		Long: `Make a topic's table an auto table: dates, times, objects and arrays get their types, fields get their own names,
-and Kafka's columns get a prefix. The command first lists the columns that change. The storage worker then rewrites the
-table. This cannot be undone, so run the command with --dry-run first, and update your queries.`,
+		Short: "Give a topic's table typed columns and a prefix, and list the columns that change",
+		Long: `Give a topic's table typed columns, and Kafka's columns a prefix. The command first lists the columns that change.
+The storage worker then fills the new ones. Run the command with --dry-run first, and update your queries.`,
 		Example: `  korvet tables convert trips --dry-run
   korvet tables convert trips`,
 		Args: usage.OneTopic,
@@ -70,15 +68,24 @@ func (f *convertFlags) convert(ctx context.Context, e *process.Env, client *kgo.
 	if err != nil {
 		return err
 	}
-	topic := tablecheck.Topic{Name: name, Settings: map[string]string{}}
-	for _, s := range settings {
-		topic.Settings[s.Name] = s.Value
+
+	// The prefix is named, so that it is the one that was listed.
+	topic := tablecheck.Topic{Name: name, Settings: tablecheck.SettingValues(settings)}
+	prefix := cmp.Or(topic.Settings[topicconfig.ColumnPrefixName], topicconfig.AutoPrefix)
+	wanted := map[string]string{topicconfig.ValueFormatName: topicconfig.AutoFormat, topicconfig.ColumnPrefixName: prefix}
+	change := topics.AlterOptions{DryRun: f.dryRun}
+	for setting, value := range wanted {
+		if topic.Settings[setting] != value {
+			change.Configs = append(change.Configs, kadm.AlterConfig{Name: setting, Value: &value})
+		}
+	}
+	if len(change.Configs) == 0 {
+		unchanged := &tablecheck.Conversion{Topic: name, Changes: []tablecheck.ColumnChange{}}
+		return f.printOutcome(e, unchanged, false, "the table has typed columns and a prefix already")
 	}
 
-	conversion, err := tablecheck.PreviewConversion(ctx, client, topic)
-	if errors.Is(err, tablecheck.ErrAlreadyAuto) {
-		return f.printOutcome(e, &tablecheck.Conversion{Topic: name, Changes: []tablecheck.ColumnChange{}}, false, err.Error())
-	}
+	maps.Copy(topic.Settings, wanted)
+	conversion, err := preview(ctx, client, topic)
 	if err != nil {
 		return err
 	}
@@ -86,14 +93,6 @@ func (f *convertFlags) convert(ctx context.Context, e *process.Env, client *kgo.
 		return err
 	}
 
-	// The prefix is named, so that it is the one that was listed.
-	change := topics.AlterOptions{DryRun: f.dryRun, Configs: []kadm.AlterConfig{
-		{Name: topicconfig.ValueFormatName, Value: new(topicconfig.AutoFormat)},
-		{Name: topicconfig.ColumnPrefixName, Value: new(topic.AutoPrefix())},
-	}}
-	if column := conversion.NewName(topicconfig.ClusterBy(topic.Settings)); column != "" {
-		change.Configs = append(change.Configs, kadm.AlterConfig{Name: topicconfig.ClusterByName, Value: &column})
-	}
 	if _, err := topics.Alter(ctx, admin, []string{name}, change); err != nil {
 		return err
 	}
@@ -104,29 +103,28 @@ func (f *convertFlags) convert(ctx context.Context, e *process.Env, client *kgo.
 		fmt.Sprintf("converted the table of %s: 'korvet tables describe %[1]s' shows the rewrite of its files", name))
 }
 
+func preview(ctx context.Context, client *kgo.Client, topic tablecheck.Topic) (*tablecheck.Conversion, error) {
+	stored, err := tablecheck.ReadStored(ctx, client, topic.Name)
+	if errors.Is(err, tablecheck.ErrNoTable) {
+		return nil, fmt.Errorf("the topic %s has no table yet: give it one with 'korvet topics alter %[1]s --table auto'", topic.Name)
+	}
+	if err == nil {
+		err = stored.ReadRecords(ctx, client, topic.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return stored.Preview(ctx, topic)
+}
+
 func (f *convertFlags) printChanges(e *process.Env, c *tablecheck.Conversion) error {
-	if !c.Complete {
-		e.Warn(fmt.Sprintf("the new types follow from %d of the first and last records, and others may change them",
-			c.Records))
+	if caveat := c.Caveat(); caveat != "" {
+		e.Warn(caveat)
 	}
 	if f.json {
 		return nil
 	}
-
-	w := tabwriter.NewWriter(e.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "COLUMN\tTYPE\tNEW NAME\tNEW TYPE")
-	for _, change := range c.Changes {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", escape.Line(cmp.Or(change.Name, "-")), escape.Line(cmp.Or(change.Type, "-")),
-			ifChanged(change.Name, change.NewName), ifChanged(change.Type, change.NewType))
-	}
-	return w.Flush()
-}
-
-func ifChanged(before, after string) string {
-	if before == after {
-		return "-"
-	}
-	return escape.Line(after)
+	return c.Print(e.Out)
 }
 
 func (f *convertFlags) printOutcome(e *process.Env, c *tablecheck.Conversion, converted bool, text string) error {

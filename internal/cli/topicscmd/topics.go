@@ -78,7 +78,7 @@ func New(e *process.Env) *cobra.Command {
 		"accepted for compatibility; replication is configured in Redis")
 	flags.StringArrayVarP(&f.configs, "config", "c", nil, "topic setting as `name=value`; repeatable")
 	flags.StringVar(&f.table, "table", "",
-		"give the topic a table of this `kind`: auto (typed columns from JSON or schemas), json, schema, debezium, "+
+		"give the topic a table of this `kind`: auto (typed columns from JSON or schemas; also json or schema), debezium, "+
 			"debezium-flat, or raw (no typed columns)")
 	flags.StringArrayVar(&f.appendConfigs, "append-config", nil,
 		"add entries to a setting that is a list, as `name=value`; repeatable")

@@ -3,6 +3,7 @@ package upgradecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/process"
 	"github.com/korvet-io/korvet/internal/cli/progress"
 	"github.com/korvet-io/korvet/internal/cli/settings"
+	"github.com/korvet-io/korvet/internal/cli/tablecheck"
 	"github.com/korvet-io/korvet/internal/cli/usage"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
@@ -27,6 +29,12 @@ type upgradeFlags struct {
 	broker       connection.Flags
 	dryRun, json bool
 	timeout      time.Duration
+}
+
+// outcome is the JSON output of korvet upgrade.
+type outcome struct {
+	direct.Upgraded
+	Tables []*tablecheck.Conversion `json:"tables,omitempty"`
 }
 
 // New returns korvet upgrade.
@@ -49,7 +57,7 @@ The command may be repeated. Exit code 1: a broker or worker is too old.` + eith
 	flags := cmd.Flags()
 	f.settings.Define(flags)
 	f.broker.Define(flags)
-	flags.BoolVar(&f.dryRun, "dry-run", false, "only check that the upgrade is possible")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "only check that the upgrade is possible, and list the columns that this version will convert")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute, "time limit")
 	return cmd
@@ -58,16 +66,20 @@ The command may be repeated. Exit code 1: a broker or worker is too old.` + eith
 func (f *upgradeFlags) run(ctx context.Context, e *process.Env) error {
 	defer progress.Start(e, "waiting for brokers and workers").Stop()
 
-	result, err := eitherway.Work[direct.Upgraded]{
+	result, err := eitherway.Work[outcome]{
 		Settings: &f.settings, Broker: &f.broker, Timeout: f.timeout, Changes: true,
-		Ask:    func(ctx context.Context, client *kgo.Client) (direct.Upgraded, error) { return f.ask(ctx, e, client) },
-		Direct: func(c *config.Config) (direct.Upgraded, error) { return f.direct(ctx, e, c) },
+		Ask:    func(ctx context.Context, client *kgo.Client) (outcome, error) { return f.ask(ctx, e, client) },
+		Direct: func(c *config.Config) (outcome, error) { return f.direct(ctx, e, c) },
 	}.Run(ctx, e)
+
+	// The conversions matter most while the former version runs, which is also when the check fails.
+	if f.json && (err == nil || len(result.Tables) > 0) {
+		return errors.Join(err, output.JSON(e.Out, result))
+	}
+	err = errors.Join(err, printConversions(e.Out, result.Tables))
 
 	switch {
 	case err != nil:
-	case f.json:
-		err = output.JSON(e.Out, result)
 	case result.From == result.To:
 		_, err = fmt.Fprintf(e.Out, "The storage format is already %d.\n", result.To)
 	case f.dryRun:
@@ -80,8 +92,13 @@ func (f *upgradeFlags) run(ctx context.Context, e *process.Env) error {
 }
 
 // ask raises the format to the newest that the broker knows, whatever the version of this command is.
-func (f *upgradeFlags) ask(ctx context.Context, e *process.Env, client *kgo.Client) (direct.Upgraded, error) {
-	result, err := eitherway.AskFor[direct.Upgraded](reportwire.Upgrade)(ctx, client)
+func (f *upgradeFlags) ask(ctx context.Context, e *process.Env, client *kgo.Client) (result outcome, err error) {
+	result.Upgraded, err = eitherway.AskFor[direct.Upgraded](reportwire.Upgrade)(ctx, client)
+	if f.dryRun && !errors.As(err, new(eitherway.UnservedError)) {
+		var listErr error
+		result.Tables, listErr = askForConversions(ctx, client)
+		warnOfListing(e, listErr)
+	}
 	if err != nil || f.dryRun {
 		return result, err
 	}
@@ -93,12 +110,26 @@ func (f *upgradeFlags) ask(ctx context.Context, e *process.Env, client *kgo.Clie
 	return result, kafkaadmin.Upgrade(ctx, client, result.To, limit)
 }
 
-func (f *upgradeFlags) direct(ctx context.Context, e *process.Env, c *config.Config) (direct.Upgraded, error) {
+func (f *upgradeFlags) direct(ctx context.Context, e *process.Env, c *config.Config) (result outcome, err error) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 
 	if !f.dryRun {
 		e.AnnounceRedis(c.Redis)
 	}
-	return direct.Upgrade(ctx, c, f.dryRun)
+	result.Upgraded, err = direct.Upgrade(ctx, c, f.dryRun)
+
+	if hasInstallation := result.From > 0; f.dryRun && hasInstallation {
+		var listErr error
+		result.Tables, listErr = readConversions(ctx, c)
+		warnOfListing(e, listErr)
+	}
+	return result, err
+}
+
+// warnOfListing does not fail the command, since the check of the format needs fewer rights than reading records does.
+func warnOfListing(e *process.Env, err error) {
+	if err != nil {
+		e.Warn("the list of the tables that will be converted is incomplete: " + err.Error())
+	}
 }

@@ -37,13 +37,10 @@ const FlattenedUnwrap = "debezium-flat"
 // ColumnFormat says which parts of a topic's records add typed columns.
 type ColumnFormat struct {
 	RawValues   bool // values add none
-	ValueSchema bool // values are decoded with their registered schemas
-	KeySchema   bool // likewise keys
+	KeySchema   bool // keys are decoded with their registered schemas
 	Debezium    bool // values are change events, and their rows add the columns
 	Flattened   bool // values are the rows of change events in any encoding, and add columns
-	Paths       bool // a declared name with dots is also a path into nested objects
-	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
-	Leftovers   bool // an auto table may get the column _kafka_misfits
+	Leftovers   bool // the table may get the column _kafka_misfits
 	Defaults    bool // columns learn the defaults that schemas state
 	NestedTypes bool // a declared path gives its type to the nested field itself
 }
@@ -51,8 +48,6 @@ type ColumnFormat struct {
 // ColumnFormat returns what the topic's settings and the storage format allow now.
 func (e *Effective) ColumnFormat() ColumnFormat {
 	f := e.columnFormat
-	f.RawValues = f.RawValues && !f.Flattened
-	f.Paths = true
 	f.Leftovers = e.Allows(MisfitsColumn)
 	f.Defaults = e.Allows(SchemaDefaults)
 	f.NestedTypes = e.Allows(NestedTypes)
@@ -86,15 +81,14 @@ func (e *Effective) Flattening(used Flattening) Flattening {
 
 func (s *Schema) resolveColumns(e *Effective, topic string, own map[string]string) {
 	format, f := s.value(topic, own, valueFormat), &e.columnFormat
-	f.ValueSchema, f.KeySchema = format == "schema", s.value(topic, own, keyFormat) == "schema"
-	f.Auto = format == AutoFormat
-	e.autoChosen = own[valueFormat] == AutoFormat
+	f.KeySchema = s.value(topic, own, keyFormat) == "schema"
 	f.Debezium = s.value(topic, own, valueUnwrap) == "debezium"
 	f.Flattened = s.value(topic, own, valueUnwrap) == FlattenedUnwrap
 	e.deleteMarkers = s.value(topic, own, deleteMarkers)
 	e.unwrapChosen = s.isSet(topic, own, valueUnwrap)
-	f.RawValues = format == "raw" && e.remoteColumns == "" && !f.Debezium
-	e.RemoteTypedColumns = !f.RawValues || f.KeySchema || f.Flattened
+	f.RawValues = format == "raw" && e.remoteColumns == "" && !f.Debezium && !f.Flattened
+	e.asksForSchemas = format == AutoFormat || format == "schema" || f.Debezium || f.Flattened
+	e.RemoteTypedColumns = !f.RawValues || f.KeySchema
 	e.columnPrefix, e.prefixChosen = own[ColumnPrefixName]
 	e.schema = s
 }

@@ -70,9 +70,9 @@ type Effective struct {
 	subjects                             Subjects
 	keySubjectChosen, valueSubjectChosen bool // the topic or the server has the setting, even if it is empty
 
-	columnPrefix string
-	autoChosen   bool // the topic itself has the format auto
-	prefixChosen bool // the topic has the setting, even if it is empty
+	columnPrefix   string
+	asksForSchemas bool
+	prefixChosen   bool // the topic has the setting, even if it is empty
 
 	KeepsHistory     bool  // rows stay in the table after they have left the log
 	TableRetentionMs int64 // for how long after their append, if KeepsHistory

@@ -18,7 +18,7 @@ func (e *Effective) DropsValues() bool {
 func (e *Effective) whyValuesStay() string {
 	switch format := e.ColumnFormat(); {
 	case format.RawValues:
-		return "it needs typed columns, from " + valueFormat + "=json or schema"
+		return "it needs typed columns, from " + valueFormat + "=auto"
 	case format.Debezium:
 		return "it cannot be combined with " + valueUnwrap + "=debezium, whose columns lack before and source"
 	case e.TableSubjects(Subjects{}).Value.Name != "":

@@ -30,14 +30,15 @@ func (e *Effective) ColumnPrefix() (prefix string, chosen bool) {
 }
 
 // defaultColumnPrefix stores the server's prefix for a topic that becomes tiered. A change of that default thus renames
-// no column of an existing table, and brokers with different settings agree on the names. An auto table always gets a prefix.
+// no column of an existing table, and brokers with different settings agree on the names. A new typed table always gets a
+// prefix, and so does an existing table whose topic names the format auto.
 func (s *Schema) defaultColumnPrefix(topic string, own, old map[string]string) {
 	_, named := own[ColumnPrefixName]
 	becomesTiered := s.flag(topic, own, remoteStorageEnable) && !s.flag(topic, old, remoteStorageEnable)
-	becomesAuto := own[valueFormat] == AutoFormat || (becomesTiered && s.value(topic, own, valueFormat) == AutoFormat)
+	getsTypedTable := becomesTiered && s.Effective(topic, own).RemoteTypedColumns
 	switch prefix := s.defaults[ColumnPrefixName]; {
 	case named:
-	case becomesAuto:
+	case getsTypedTable, own[valueFormat] == AutoFormat:
 		own[ColumnPrefixName] = cmp.Or(prefix, AutoPrefix)
 	case becomesTiered && prefix != "":
 		own[ColumnPrefixName] = prefix

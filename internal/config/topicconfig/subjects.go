@@ -55,7 +55,7 @@ func (e *Effective) Subjects() Subjects { return e.subjects }
 func (e *Effective) TableSubjects(used Subjects) Subjects {
 	format := e.ColumnFormat()
 	decodesKeys := format.KeySchema || used.Key.Name != ""
-	decodesValues := format.ValueSchema || format.Debezium || format.Flattened || used.Value.Name != ""
+	decodesValues := !format.RawValues || used.Value.Name != ""
 
 	if decodesKeys && e.keySubjectChosen {
 		used.Key = e.subjects.Key

@@ -158,7 +158,7 @@ func table() []Setting {
 		{Name: ColumnPrefixName, Type: String, Product: true, AtCreation: true, Effect: Active, check: CheckColumnPrefix,
 			Doc: "A prefix for Kafka's columns, such as `_kafka_`, so that fields such as `timestamp` and `value` " +
 				"[keep their names](../guides/columns.md#fields-named-like-kafkas-columns). Changing it renames the " +
-				"columns of an existing table. To remove a prefix, set an empty value."},
+				"columns of an existing table. A new typed table gets `_kafka_`. To remove a prefix, set an empty value."},
 		{Name: remoteColumns, Type: List, Default: "", Product: true, Effect: Active, check: checkColumns,
 			Doc: "Declares column types for fields and nested paths, as in `price:decimal(10,2),items.element.id:long`, and " +
 				"turns typed columns on. The [types](column-types.md#declared-types) are `boolean`, `long`, `double`, " +
@@ -188,11 +188,9 @@ func table() []Setting {
 		{Name: valueFormat, Type: String, Default: "raw", Product: true, Effect: Active, check: valueFormats,
 			Choices: []string{"raw", "json", "schema", AutoFormat},
 			Doc: "`raw` stores values only in the column `value`. `auto` also gives their fields " +
-				"[typed columns](../concepts/tables.md#typed-columns), from JSON or a schema, and " +
-				"[converts](../guides/columns.md#converting-a-table) an existing table for good. `json` reads only JSON, with " +
-				"dates and nested values as text, and `schema` only " +
-				"[Avro, Protobuf and JSON Schema](../guides/schemas.md#columns-from-schemas). Rows that were copied earlier are " +
-				"backfilled. Columns that exist are filled under every format."},
+				"[typed columns](../concepts/tables.md#typed-columns), from JSON or a schema. `json` and `schema` mean the " +
+				"same, but only `auto` gives an existing table a [prefix](../guides/columns.md#fields-named-like-kafkas-columns). " +
+				"Rows that were copied earlier are backfilled. Columns that exist are filled under every format."},
 		{Name: valueUnwrap, Type: String, Default: "none", Product: true, Effect: Active,
 			Choices: []string{"none", "debezium", FlattenedUnwrap},
 			Doc: "`debezium` fills typed columns from the row in each [change event](../guides/debezium.md), in any " +

@@ -2,11 +2,9 @@ package inspect
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
@@ -16,16 +14,8 @@ type Hint struct {
 	Fix     string `json:"fix"`
 }
 
-const declaredColumns = "remote.storage.iceberg.columns"
-
-// These match a file's bounds, which may be truncated after the hour.
-var (
-	timestampText = regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:`)
-	dateText      = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
-)
-
-// Hints names the columns that were renamed because their field's name is taken, and those whose
-// text looks like times or like Connect's envelope.
+// Hints names the columns that were renamed because their field's name is taken, and values that look like
+// Connect's envelope or Debezium's flattened events.
 func (t *Table) Hints() []Hint {
 	hints := []Hint{}
 	if t.files == nil {
@@ -34,8 +24,8 @@ func (t *Table) Hints() []Hint {
 	columns := t.found.State.Columns(typedcolumns.Limits{}).Columns()
 	if holdsEnvelopes(columns) {
 		hints = append(hints, Hint{
-			Message: "the values look like Kafka Connect's envelope, so their fields are JSON text in the column payload",
-			Fix:     "run 'korvet topics alter' with --table schema, or with --table debezium for change events",
+			Message: "the values look like Kafka Connect's envelope, so their fields are within the column payload",
+			Fix:     "run 'korvet topics alter' with --table auto, or with --table debezium for change events",
 		})
 	}
 
@@ -46,38 +36,18 @@ func (t *Table) Hints() []Hint {
 		})
 	}
 
-	var times, declarations []string
 	for _, c := range columns {
-		if c.Role != typedcolumns.Primary {
-			continue
-		}
-		if t.hasLostItsName(c) {
+		if c.Role == typedcolumns.Primary && t.hasLostItsName(c) {
 			hints = append(hints, t.renamedHint(c))
 		}
-		if typeName := t.timeType(c); typeName != "" {
-			times = append(times, c.Name)
-			declarations = append(declarations, c.Field+":"+typeName)
-		}
 	}
-	if len(times) == 0 {
-		return hints
-	}
-	list := strings.Join(declarations, ",")
-	fix := fmt.Sprintf("set %s=%s on the topic", declaredColumns, list)
-	if slices.ContainsFunc(columns, typedcolumns.Column.Declared) {
-		fix = fmt.Sprintf("add %s to the topic's %s", list, declaredColumns)
-	}
-	// The bounds are too short to tell a time from a log line that begins with one.
-	fix += "; leave out a field that holds more than a time, because its column would become null"
-
-	message := fmt.Sprintf("the values in %s look like times, but are compared as text", strings.Join(times, ", "))
-	return append(hints, Hint{Message: message, Fix: fix})
+	return hints
 }
 
 // holdsEnvelopes reports whether plain JSON has had no other fields than schema and payload.
 func holdsEnvelopes(columns []typedcolumns.Column) bool {
 	other := func(c typedcolumns.Column) bool {
-		return c.FromSchema() || !c.Unbounded || !slices.Contains([]string{"schema", "payload"}, c.Field)
+		return c.FromSchema() || !slices.Contains([]string{"schema", "payload"}, c.Field)
 	}
 	return len(columns) == 2 && !slices.ContainsFunc(columns, other)
 }
@@ -111,26 +81,4 @@ func (t *Table) renamedHint(c typedcolumns.Column) Hint {
 		hint.Fix = typedcolumns.ShadowedCures(t.Topic, []string{c.Name})
 	}
 	return hint
-}
-
-// timeType returns the type to declare for a text column whose bounds are times in a sample of files, or "".
-func (t *Table) timeType(c typedcolumns.Column) string {
-	declarable := c.Field != "" && !strings.Contains(c.Field, ",") && !c.FromSchema()
-	if c.Kind != datafile.String || c.Declared() || c.Auto() || !declarable {
-		return ""
-	}
-	typeName := ""
-	for f := range t.files.Sample() {
-		for _, bound := range f.Bounds(c.ID) {
-			switch {
-			case timestampText.Match(bound):
-				typeName = "timestamp"
-			case !dateText.Match(bound):
-				return ""
-			case typeName == "":
-				typeName = "date"
-			}
-		}
-	}
-	return typeName
 }

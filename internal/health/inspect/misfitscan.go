@@ -143,7 +143,7 @@ func (m *misfitScan) check(ctx context.Context, partition int32, r *datafile.Row
 	}
 	listed := map[typedcolumns.Misfit]bool{}
 	for _, v := range m.shredder.Misfits() {
-		repeatsInList := m.set.Auto() && v.Column != 0 && listed[v.Misfit]
+		repeatsInList := v.Column != 0 && listed[v.Misfit]
 		listed[v.Misfit] = true
 		if m.lists(v.Misfit) && !repeatsInList {
 			column, _ := notices.ColumnName(m.columns, v.Column)

@@ -17,6 +17,26 @@ func MayBeTime(text []byte) bool {
 // HoldsTimes reports whether a kind of column is for dates or times.
 func HoldsTimes(k datafile.Kind) bool { return familyOf(k) == LocalTimes || familyOf(k) == ZonedTimes }
 
+// TimePattern returns a regular expression for the usual text that a kind of column holds, which SQL reads as parseTime
+// does. The kind must hold times.
+func TimePattern(k datafile.Kind) string {
+	const (
+		date  = `[1-9]\d{3}-\d\d-\d\d`
+		clock = `[T ]([01]\d|2[0-3]):[0-5]\d`
+		// SQL needs the seconds before a zone.
+		seconds = `:[0-5]\d(\.\d+)?`
+		zone    = `(Z|[+-](0\d|1[0-4])(:?[0-5]\d)?)`
+	)
+
+	switch k {
+	case datafile.Date:
+		return date
+	case datafile.LocalTimestamp:
+		return date + "(" + clock + "(" + seconds + ")?)?"
+	}
+	return date + clock + seconds + zone
+}
+
 // PutTime fills a cell from text, if that is a time which a kind of column holds. Otherwise it leaves the cell alone, and
 // returns false.
 func PutTime(cell *datafile.Cell, k datafile.Kind, text []byte) bool {

@@ -12,6 +12,9 @@ var missingSpellings = []string{
 	"undefined", "missing",
 }
 
+// MissingSpellings returns the text for which MeansMissing is true, in lower case.
+func MissingSpellings() []string { return slices.Clone(missingSpellings) }
+
 // beginsMissing has the first bytes of the spellings, in both cases.
 var beginsMissing = func() (first [256]bool) {
 	for _, spelling := range missingSpellings[1:] {

@@ -30,7 +30,7 @@ var causes = [typedcolumns.Causes]struct {
 	typedcolumns.NoColumn: {
 		reason: "no_column", ofRecord: "the field is beyond the table's limits, so it has no column", warns: true,
 		message: "some fields have no column, because there are too many, or their names are empty or too long",
-		fix: "read them from the column " + typedcolumns.MisfitsColumn + " of an auto table or from the raw value, or raise " +
+		fix: "read them from the column " + typedcolumns.MisfitsColumn + " or from the raw value, or raise " +
 			"korvet.storage.remote.iceberg.json.max-columns or max-name-bytes",
 	},
 	typedcolumns.LostNumber: {
@@ -69,7 +69,7 @@ func Explain(cause typedcolumns.Cause) (reason, message string) {
 	return causes[cause].reason, causes[cause].ofRecord
 }
 
-// IsAboutLeftovers reports whether an auto table keeps the notice's values in its map of misfits.
+// IsAboutLeftovers reports whether a table keeps the notice's values in its map of misfits.
 func (n Notice) IsAboutLeftovers() bool {
 	for cause := range typedcolumns.Causes {
 		if causes[cause].reason == n.Reason {

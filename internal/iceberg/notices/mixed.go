@@ -19,7 +19,7 @@ var families = [autotype.Families]struct{ values, declared string }{
 	autotype.Arrays:     {"arrays", ""},
 }
 
-// mixedNotices reports the text fields of an auto table that have values of another kind.
+// mixedNotices reports the text fields that have values of another kind.
 func (t *Table) mixedNotices(fields map[int]field) (list []Notice) {
 	for _, id := range slices.Sorted(maps.Keys(fields)) {
 		f := fields[id]

@@ -20,49 +20,35 @@ func withValues(field string, values ...string) *typedcolumns.Set {
 	return s
 }
 
+// withMixedText returns a table whose only field is text, and has as many numbers as other values.
+func withMixedText(set *typedcolumns.Set) *Table {
+	table := &Table{Topic: "t", Columns: set.Columns()}
+	id := table.Columns[0].ID
+	table.Misfits.CountHeld(id, 20)
+	table.Misfits.Count(typedcolumns.Misfit{Cause: typedcolumns.NumberAsText, Column: id}, 10)
+	return table
+}
+
 func TestAFieldsNameStaysTextInThePrintedCommand(t *testing.T) {
 	const field = `it's $HOME; "km"`
-	table := Table{Topic: "t", Columns: withValues(field, "1", `"far"`).Columns()}
+	table := withMixedText(withValues(field, `"far"`))
 
-	_, word, _ := strings.Cut(table.Warnings()[0].Fix, "--append-config ")
+	_, word, _ := strings.Cut(table.Warnings()[0].Choices[0].Command, "--append-config ")
 	got, err := exec.Command("sh", "-c", "printf %s "+word).Output()
 
-	if want := declaredColumns + "=" + field + ":long"; err != nil || string(got) != want {
+	if want := declaredColumns + "=" + field + ":double"; err != nil || string(got) != want {
 		t.Errorf("the shell read %q (%v), want %q", got, err, want)
 	}
 }
 
 func TestAnyDeclarationEndsTheWarningAboutText(t *testing.T) {
 	for declared, want := range map[string]int{"": 1, "long": 0, "string": 0} {
-		set := withValues("km", "1", `"far"`).Promoted()
+		set := withValues("km", `"far"`)
 		set.Declare(map[string]string{"km": declared})
 
-		if got := (&Table{Columns: set.Columns()}).Warnings(); len(got) != want {
+		if got := withMixedText(set.Promoted()).Warnings(); len(got) != want {
 			t.Errorf("declared as %q: %v", declared, got)
 		}
-	}
-}
-
-func TestNumbersInAColumnThatBeganBlankAreReported(t *testing.T) {
-	table := Table{Columns: withValues("km", `""`).Columns()}
-	for _, step := range []struct {
-		cause typedcolumns.Cause
-		want  string
-	}{{typedcolumns.IntegerAsText, "=km:long"}, {typedcolumns.FractionAsText, "=km:double"}} {
-		table.Misfits.Count(typedcolumns.Misfit{Cause: step.cause, Column: table.Columns[0].ID}, 1)
-
-		if got := table.Warnings(); len(got) != 1 || !strings.HasSuffix(got[0].Fix, step.want) {
-			t.Errorf("got %v, want %s", got, step.want)
-		}
-	}
-}
-
-func TestNumbersAmongCodesAreNoWarning(t *testing.T) {
-	table := Table{Columns: withValues("zip", `"01234"`, "12345").Columns()}
-	table.Misfits.Count(typedcolumns.Misfit{Cause: typedcolumns.IntegerAsText, Column: table.Columns[0].ID}, 1)
-
-	if got := table.Notices(); len(got) != 1 || got[0].Warning {
-		t.Errorf("got %+v", got)
 	}
 }
 

@@ -15,6 +15,7 @@ const (
 	importSchemas = "import each missing schema under its id, for example with 'korvet migrate'; " +
 		"the rows are then filled. Avro without a schema id can seem to have one, and needs "
 	registerVersion = "register the producer's Avro or Protobuf schema in that subject, or name its message in "
+	awaitBackfill   = "wait for the backfill, which 'korvet tables describe' shows"
 	validate        = "correct the producer; the topic setting schema.validation can refuse such records"
 )
 
@@ -23,17 +24,10 @@ var unfilledReasons = [typedcolumns.Reasons]struct{ reason, cause, fix string }{
 	typedcolumns.NotJSON: {
 		"not_json", "the value is not a JSON object",
 		"correct the producer, or set " + valueFormat + "=raw if the topic has no JSON; " +
-			"Avro or Protobuf without a schema id needs the format schema and " + topicconfig.ValueSubject,
+			"Avro or Protobuf without a schema id needs " + topicconfig.ValueSubject,
 	},
-	typedcolumns.UnreadSchema: {
-		"schema_not_read", "the value names a schema, but the topic expects plain JSON",
-		"set " + valueFormat + "=schema; the rows are then filled",
-	},
-	typedcolumns.NoSchema: {
-		"no_schema", "the value names no schema",
-		"set " + topicconfig.ValueSubject + " for Avro or Protobuf without a schema id, or " +
-			valueFormat + "=json for plain JSON",
-	},
+	typedcolumns.UnreadSchema: {"schema_not_read", "the value's schema has not been read yet", awaitBackfill},
+	typedcolumns.NoSchema:     {"no_schema", "the value has not been read as plain JSON yet", awaitBackfill},
 	typedcolumns.UnknownSchema: {
 		"unknown_schema", "the registry does not have the value's schema", importSchemas + topicconfig.ValueSubject,
 	},
@@ -41,7 +35,7 @@ var unfilledReasons = [typedcolumns.Reasons]struct{ reason, cause, fix string }{
 	typedcolumns.NotChange: {
 		"not_change_event", "the value is not one of Debezium's change events",
 		"run 'korvet topics alter' with --table debezium-flat if the connector flattens its events, " +
-			"and otherwise with --table auto, schema or json",
+			"and otherwise with --table auto",
 	},
 	typedcolumns.NoRow: {
 		"no_row", "the change event does not have the row after the change",

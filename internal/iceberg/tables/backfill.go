@@ -22,7 +22,7 @@ func (s *State) UntypedUntil() manifest.Untyped {
 	p := s.Metadata().Properties()
 	return manifest.Untyped{
 		All: p.GetInt64(untypedUntilProperty, 0), Engines: p.GetInt64(UntypedEnginesProperty, 0),
-		Generation: s.Decoding.Generation, StableSince: s.Decoding.StableSince, Auto: s.Auto(),
+		Generation: s.Decoding.Generation, StableSince: s.Decoding.StableSince, Typed: s.Typed(),
 	}
 }
 
@@ -32,6 +32,7 @@ func LacksValues(files *manifest.Files, s *State, format typedcolumns.Format) (l
 	columns := s.SettledColumns()
 	untyped := s.UntypedUntil()
 	replacements := s.Columns(typedcolumns.Limits{}).Replacements()
+	converted := s.completeAtConversion()
 	incomplete = map[int]bool{}
 	for file := range files.All() {
 		missedFields := file.NeedsBackfill(columns, untyped) || file.MissedFields(format)
@@ -45,7 +46,7 @@ func LacksValues(files *manifest.Files, s *State, format typedcolumns.Format) (l
 			incomplete[id] = true
 		}
 		for i := 0; missedFields && i < len(columns); i++ {
-			if id := columns[i].ID; !file.Counts(id) {
+			if id := columns[i].ID; !file.Counts(id) && !slices.Contains(converted, id) {
 				incomplete[id] = true
 			}
 		}

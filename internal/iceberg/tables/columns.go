@@ -48,7 +48,7 @@ func (s *State) ColumnsFor(
 	set := s.Columns(limits)
 	set.SetFormat(format)
 	set.Declare(declared)
-	if format.RawValues && !format.KeySchema && len(set.Columns()) == 0 {
+	if !format.AddsColumns() && len(set.Columns()) == 0 {
 		return nil
 	}
 	return set
@@ -67,12 +67,12 @@ func (s *State) Owns(columns []typedcolumns.Column) bool {
 }
 
 // WithColumns is WithSchema for typed columns. If there are none, the schema stays. It returns ErrColumns unless the
-// state Owns them.
+// state Owns them, or while the table awaits its conversion.
 func (s *State) WithColumns(columns []typedcolumns.Column) (table.Metadata, []table.Update, error) {
 	if len(columns) == 0 {
 		return s.Metadata(), nil, nil
 	}
-	if !s.Owns(columns) {
+	if !s.Owns(columns) || typedcolumns.HasOlderRules(s.Schema()) {
 		return nil, nil, ErrColumns
 	}
 
@@ -92,8 +92,8 @@ func (s *State) WithSchema(schema *iceberg.Schema, more ...table.Update) (table.
 	properties := iceberg.Properties{}
 	columns := typedcolumns.NewSet(schema, 0, typedcolumns.Limits{}).Columns()
 	older := TypedColumns(s.Metadata())
-	becomesAuto := typedcolumns.IsAuto(schema) && !s.Auto()
-	outdatesFiles := becomesAuto || typedcolumns.HasNewInput(older, columns) || typedcolumns.DropsGuesses(older, columns)
+	becomesTyped := typedcolumns.IsTyped(schema) && !s.Typed()
+	outdatesFiles := becomesTyped || typedcolumns.HasNewInput(older, columns) || typedcolumns.DropsGuesses(older, columns)
 
 	if last := s.Metadata().LastSequenceNumber(); last > 0 && outdatesFiles {
 		properties[untypedUntilProperty] = strconv.FormatInt(last, 10)
@@ -101,7 +101,7 @@ func (s *State) WithSchema(schema *iceberg.Schema, more ...table.Update) (table.
 	if slices.ContainsFunc(columns, typedcolumns.Column.NeedsFormat3) {
 		properties[columnsMark] = "korvet 0.2.0 and earlier cannot fill this table's columns"
 	}
-	if becomesAuto {
+	if becomesTyped {
 		properties[autoMark] = "korvet 0.7.0 and earlier cannot fill this table's columns"
 	}
 	if slices.ContainsFunc(columns, typedcolumns.Column.HoldsLeftovers) {
@@ -135,8 +135,8 @@ func (s *State) SettledColumns() []typedcolumns.Column {
 	return typedcolumns.Without(typedcolumns.Pending, TypedColumns(s.Metadata()))
 }
 
-// Auto reports whether the table is an auto table.
-func (s *State) Auto() bool { return typedcolumns.IsAuto(s.Schema()) }
+// Typed reports whether the table is a typed one, which may have no typed columns yet.
+func (s *State) Typed() bool { return typedcolumns.IsTyped(s.Schema()) }
 
 // Names returns the names of the fixed columns.
 func (s *State) Names() datafile.Names { return typedcolumns.FixedNames(s.Schema()) }

@@ -360,22 +360,6 @@ func TestADeclaredTimestampHasAZoneOnlyIfItsValuesHaveOne(t *testing.T) {
 		`local="2026-01-31T08:00:00" ms="1970-01-01T00:00:01Z" zoned="2026-01-31T07:00:00Z"`, `zoned="2026-01-31T08:00:00Z"`)
 }
 
-func TestAConvertedTableIsLikeANewOne(t *testing.T) {
-	records := append(numbered(200, `{"timestamp":"2026-01-31T08:00:00Z","user-agent":"x","Amount":%d,"tags":["a"],"km":1,"t":1,"T":2}`),
-		`{"amount":2.5,"km":"far","tags":[]}`)
-	m := newModelTable(t)
-	m.add(records...)
-	m.expect("value_timestamp string, user_agent string, Amount long, tags string, km string, t long, T_2 long, amount_2 double")
-
-	m.convert()
-	fresh := newAutoTable(t)
-	fresh.add(records...)
-	m.expect("timestamp timestamptz, user-agent string, Amount double, tags list<string>, km long, t long, T_2 long", fresh.row(0))
-	if got := m.row(200); got != "Amount=2.5 tags=[]" {
-		t.Errorf("the last row is %s", got)
-	}
-}
-
 func TestOnlyExactAutoCellsLetARowDropItsValue(t *testing.T) {
 	m := newAutoTable(t)
 	m.add(numbered(300, `{"at":"2026-01-31T08:00:00Z","user":{"id":%d,"tags":["a"],"w":1.5},"byDay":{"2026-01-31":1}}`)...)
@@ -484,21 +468,16 @@ func BenchmarkSplit(b *testing.B) {
 	}
 
 	for _, event := range events {
-		for _, kind := range []string{"json", "auto"} {
-			m := newModelTable(b)
-			if kind == "auto" {
-				m.convert()
-			}
-			m.add(event.value)
+		m := newAutoTable(b)
+		m.add(event.value)
 
-			b.Run(event.name+"/"+kind, func(b *testing.B) {
-				var tally Tally
-				shredder := m.set().Shredder()
-				for b.Loop() {
-					_, _, _ = shredder.Split(b.Context(), nil, m.records[0])
-					shredder.Count(&tally)
-				}
-			})
-		}
+		b.Run(event.name, func(b *testing.B) {
+			var tally Tally
+			shredder := m.set().Shredder()
+			for b.Loop() {
+				_, _, _ = shredder.Split(b.Context(), nil, m.records[0])
+				shredder.Count(&tally)
+			}
+		})
 	}
 }

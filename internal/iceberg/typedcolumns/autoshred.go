@@ -6,9 +6,8 @@ import (
 	"github.com/korvet-io/korvet/internal/util/jsonscan"
 )
 
-// autoShredder is what a Shredder needs for the plain JSON of an auto table.
+// autoShredder is what a Shredder needs for the plain JSON that package autotype reads.
 type autoShredder struct {
-	on      bool
 	isFull  bool             // the set adds no more columns
 	hasRoom bool             // the set would add an Empty column
 	plans   []*autotype.Plan // by column; nil unless it is Auto
@@ -27,10 +26,9 @@ type autoShredder struct {
 
 type rawMember struct{ name, raw []byte }
 
-// indexAuto prepares the shredder for the columns of an auto table, including those that files lack.
+// indexAuto prepares the shredder for the columns, including those that files lack.
 func (s *Shredder) indexAuto(all []Column) {
 	a := &s.auto
-	a.on = true
 	for i := range s.columns {
 		if c := &s.columns[i]; c.Auto() {
 			a.plans[i] = autotype.NewPlan(&c.Column, func(f *datafile.Column) autotype.Conversion {
@@ -109,7 +107,12 @@ var (
 // noteRemarks notes the misfits of a value that an Auto column has read. The results are those of putMember.
 func (s *Shredder) noteRemarks(position int, raw []byte, remarks []autotype.Remark) (held, fixed bool) {
 	held, fixed = true, true
-	for _, r := range remarks {
+	for i := range remarks {
+		r := &remarks[i]
+		if r.Problem == autotype.Blank && r.Field == s.columns[position].ID && s.isDatabaseNaN(r.JSON) {
+			r.Problem = autotype.Invalid
+		}
+
 		switch {
 		case r.Number != autotype.AnyNumber:
 			s.note(numberCauses[r.Number], r.Field, r.JSON)
@@ -131,7 +134,7 @@ func (s *Shredder) noteRemarks(position int, raw []byte, remarks []autotype.Rema
 	return held, fixed
 }
 
-// countHeld adds the last record's cells to the counts of an auto table's file.
+// countHeld adds the last record's cells to the counts of its file.
 func (s *Shredder) countHeld(m *Misfits) {
 	m.CountHeld(s.lastID, 0)
 	m.CountSpelled(s.lastID, autotype.Spellings{})
@@ -142,7 +145,7 @@ func (s *Shredder) countHeld(m *Misfits) {
 	}
 }
 
-// CountHeld adds n values that a field of an auto table holds.
+// CountHeld adds n values that a field holds.
 func (m *Misfits) CountHeld(id int, n int64) {
 	if id >= len(m.Held) {
 		m.Held = append(m.Held, make([]int64, id+1-len(m.Held))...)
@@ -166,7 +169,7 @@ func (m *Misfits) SpelledIn(id int) (s autotype.Spellings) {
 	return s
 }
 
-// CountsOf returns the counts of a column of an auto table, or of a field nested in it.
+// CountsOf returns the counts of a column, or of a field nested in it.
 func (m *Misfits) CountsOf(id int) (c autotype.Counts) {
 	if id < len(m.Held) {
 		c.Held = m.Held[id]

@@ -42,16 +42,8 @@ func newModelTable(t testing.TB) *modelTable {
 
 func newAutoTable(t testing.TB) *modelTable {
 	m := newModelTable(t)
-	m.convert()
+	m.schema = WithPrefix(Convert(m.schema, Conversion{LastID: m.lastID}), "_kafka_")
 	return m
-}
-
-func (m *modelTable) convert() {
-	m.format = Format{Auto: true, Paths: true}
-	m.schema = ToAuto(m.schema, m.lastID, "_kafka_", false)
-	m.lastID = max(m.lastID, m.schema.HighestFieldID())
-	m.rows, m.tally = nil, Tally{}
-	m.add()
 }
 
 func (m *modelTable) set() *Set {
@@ -113,7 +105,7 @@ func (m *modelTable) split(s *Set, records []*record.Record, tally *Tally) (rows
 		row := map[int]string{}
 		for i, c := range shredder.columns {
 			if cells[i].Valid {
-				row[c.ID] = string(cellJSON(&c.Column, &cells[i], true))
+				row[c.ID] = string(cellJSON(&c.Column, &cells[i]))
 			}
 		}
 		rows = append(rows, row)

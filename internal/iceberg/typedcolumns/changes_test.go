@@ -81,7 +81,7 @@ func TestDocumentsOfMongoDBBecomeColumns(t *testing.T) {
 func TestDocumentsWidenAndFillDeclaredColumns(t *testing.T) {
 	r := &registry{}
 	encode := documentEncodings(t, r)["JSON"]
-	s := newSet(Format{Debezium: true, Paths: true})
+	s := newSet(Format{Debezium: true})
 	s.Declare(map[string]string{"price": "decimal(6,2)", "ship.on": "timestamp"})
 	first := &record.Record{Value: encode("r", `{"n":1,"price":{"$numberDecimal":"1.5"},"ship":{"on":{"$date":1000}}}`)}
 	second := &record.Record{Value: encode("u", `{"n":2.5,"w":{"$numberDouble":"NaN"}}`)}
@@ -114,7 +114,7 @@ func TestProtobufOptionsNameDebeziumsTimes(t *testing.T) {
 		google.protobuf.Int64Value seen = 2 `+named("MicroTimestamp")+`; repeated int32 opens = 3 `+named("Time")+`;
 		optional int64 left = 4 `+named("Timestamp")+`; int64 plain = 5; }`)
 	in := &record.Record{Value: append(prefix, 0, 1<<3, 2, 2<<3|2, 2, 1<<3, 9, 3<<3, 100, 5<<3, 4)}
-	expect(t, learned(t, newSet(Format{ValueSchema: true}), r, in), r, in,
+	expect(t, learned(t, newSet(Format{}), r, in), r, in,
 		"born date, seen timestamp, opens list<string>, left timestamp, plain long",
 		`born="1970-01-03" seen="1970-01-01T00:00:00.000009" opens=["00:00:00.1"] plain=4 unfit=0`)
 }
@@ -122,18 +122,17 @@ func TestProtobufOptionsNameDebeziumsTimes(t *testing.T) {
 func TestATallySaysWhyRecordsGotNoColumns(t *testing.T) {
 	r := &registry{}
 	known, unknown := r.add(t, schema.Avro, avroRecord(`{"name":"n","type":"int"}`)), []byte{0, 0, 0, 0, 9, 2}
-	plain, values, changes := Format{}, Format{ValueSchema: true}, Format{Debezium: true}
+	values, changes := Format{}, Format{Debezium: true}
 	keys := Format{RawValues: true, KeySchema: true}
 	for i, c := range []struct {
 		format Format
 		data   []byte
 		want   Reason
 	}{
-		{plain, []byte(`{"n":1}`), filled}, {plain, nil, filled}, {plain, []byte(`[1]`), NotJSON},
-		{plain, avro(known, 1), UnreadSchema},
-		{values, avro(known, 1), filled}, {values, []byte(`{"n":1}`), NoSchema}, {values, unknown, UnknownSchema},
-		{values, avro(known, 1, 1), Mismatch}, {values, []byte(`{"schema":{"type":"int32"},"payload":"x"}`), Mismatch},
-		{values, []byte(`{"schema":null,"payload":{}}`), NoSchema},
+		{values, []byte(`{"n":1}`), filled}, {values, nil, filled}, {values, []byte(`[1]`), NotJSON},
+		{values, avro(known, 1), filled}, {values, unknown, UnknownSchema},
+		{values, avro(known, 1, 1), Mismatch}, {values, []byte(`{"schema":{"type":"int32"},"payload":"x"}`), filled},
+		{values, []byte(`{"schema":null,"payload":{}}`), filled},
 		{changes, []byte(`{"op":"d"}`), filled}, {changes, []byte(`{"op":"t"}`), filled},
 		{changes, []byte(`{"n":1}`), NotChange}, {changes, avro(known, 1), NotChange}, {changes, unknown, UnknownSchema},
 		{changes, []byte(`{"op":"u","after":null}`), NoRow}, {changes, []byte(`{"op":"u","after":"x"}`), NoRow},

@@ -18,9 +18,8 @@ type Column struct {
 	Role   Role
 	New    bool // not in the table until the next commit
 	Schema int  // id of the schema that its Set was read from
-	// Retyped is set if a record has turned the column into text.
-	Retyped    *Retyping
-	BeganBlank bool // it is text because its first values were all text for a missing value, such as "N/A"
+	// Retyped is set if a record's schema has turned the column into text.
+	Retyped *Retyping
 
 	kind   kind
 	origin origin
@@ -29,7 +28,6 @@ type Column struct {
 
 	decoding   *Decoding      // of its table; nil for the zero value
 	fixed      datafile.Names // of its table
-	inAuto     bool           // its table is an auto table
 	rank       int            // orders the columns that one commit adds
 	firstNewID int            // the lowest of its field ids that the table does not have yet, or 0
 }
@@ -74,13 +72,13 @@ type Role uint8
 const (
 	// Primary has the field's name and holds all its values, unless a Pending column is about to replace it.
 	Primary Role = iota
-	// Variant holds the values of one JSON type, as price_double does. Only tables of earlier versions have variants.
+	// Variant holds the values of one JSON type, as price_double does. It is not written, and Convert retires it.
 	Variant
 	// Pending is being backfilled, and becomes Primary once every data file has it.
 	Pending
 	// Retired is no longer written. It stays in the schema while data files contain it.
 	Retired
-	// Empty stands for a field of an auto table that has only been null. No data file contains it.
+	// Empty stands for a field that has only been null. No data file contains it.
 	Empty
 )
 
@@ -99,8 +97,7 @@ const (
 )
 
 // kind is a column's type together with the way in which plain JSON converts to it. Several kinds share a stored type:
-// kindJSON and kindString are both strings in the table. The kinds up to kindString can be inferred from values, and
-// are ordered from narrow to wide.
+// kindJSON and kindString are both strings in the table. A value is written as one of the kinds up to kindString.
 type kind uint8
 
 const (
@@ -139,8 +136,11 @@ func (c Column) Type() iceberg.Type { return icebergType(&c.Column) }
 // Declared reports whether the topic declares the column's type.
 func (c Column) Declared() bool { return c.origin == declared }
 
-// fixedType reports whether plain JSON is converted to the column's type, instead of widening it.
-func (c *Column) fixedType() bool { return c.origin == declared || c.input != plainJSON }
+// Auto reports whether package autotype reads plain JSON into the column.
+func (c Column) Auto() bool {
+	ofObjects := c.Field != "" && (c.Source == Value || c.Source == Row)
+	return ofObjects && c.origin != declared && c.kind != kindJSON
+}
 
 // isLocalEpoch reports whether the column has times without a zone, and reads numbers as a declaration says. Its kind is
 // then that of the same unit with a zone.
@@ -200,8 +200,10 @@ func Without(role Role, columns []Column) []Column {
 
 // Written returns the columns that new data files have.
 func Written(columns []Column) []Column {
-	return slices.DeleteFunc(slices.Clone(columns), func(c Column) bool { return c.Role == Retired || c.Role == Empty })
+	return slices.DeleteFunc(slices.Clone(columns), func(c Column) bool { return !c.isWritten() })
 }
+
+func (c *Column) isWritten() bool { return c.Role == Primary || c.Role == Pending }
 
 // DataColumns returns columns as data files store them.
 func DataColumns(columns []Column) []datafile.Column {

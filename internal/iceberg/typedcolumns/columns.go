@@ -31,7 +31,6 @@ type Set struct {
 	schema int
 	topic  string
 	fixed  datafile.Names
-	auto   bool
 
 	decoding *Decoding // nil for the zero value
 
@@ -51,13 +50,13 @@ type Set struct {
 func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
 	s := &Set{
 		limits: limits, schema: schema.ID, nextID: lastID + 1, fields: map[field][]int{}, names: map[string]bool{},
-		fixed: FixedNames(schema), ranks: map[field]int{}, known: map[field]bool{}, auto: IsAuto(schema),
+		fixed: FixedNames(schema), ranks: map[field]int{}, known: map[field]bool{},
 	}
 
 	byID := slices.SortedFunc(slices.Values(schema.Fields()), func(a, b iceberg.NestedField) int { return a.ID - b.ID })
 	for _, f := range slices.DeleteFunc(byID, isExpected) {
 		s.names[strings.ToLower(f.Name)] = true
-		c, ok := parseColumn(f, s.auto)
+		c, ok := parseColumn(f)
 		if !ok {
 			continue
 		}
@@ -83,7 +82,6 @@ func (s *Set) insert(c Column) {
 	c.Schema = s.schema
 	c.decoding = s.decoding
 	c.fixed = s.fixed
-	c.inAuto = s.auto
 	if c.Role != Empty {
 		s.fields[c.key()] = append(s.fields[c.key()], len(s.list))
 	}
@@ -109,6 +107,25 @@ func (s *Set) add(c Column) {
 	c.rank = s.rank(c.key())
 	s.insert(c)
 	s.version++
+}
+
+// rank returns a field's place in the order in which the set has met its fields, and gives a new field the next place.
+// New columns are added to the table's schema in this order.
+func (s *Set) rank(f field) int {
+	if s.ranks[f] == 0 {
+		s.ranks[f] = len(s.ranks) + 1
+	}
+	return s.ranks[f]
+}
+
+// canAddColumn reports whether the limits allow a column for one more field.
+func (s *Set) canAddColumn(nameBytes int) bool {
+	return nameBytes > 0 && nameBytes <= s.limits.NameBytes && s.freeColumns() > 0
+}
+
+// freeColumns returns how many more fields may get a column.
+func (s *Set) freeColumns() int {
+	return s.limits.Columns - len(s.fields) + len(s.fields[field{source: Leftovers}])
 }
 
 // find returns a field's column with a role, or nil.

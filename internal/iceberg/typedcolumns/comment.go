@@ -16,8 +16,6 @@ import (
 //	of the value's field "price"
 //	backfill in progress: widened: of the value's field "price"
 //	of the changed row's field "town", from a schema, known as ["town","schema 1: town"]
-//
-// korvet 0.2.0 recognizes only comments that have valueComment and no notes.
 const (
 	valueComment = "of the value" + fieldComment
 	fieldComment = "'s field "
@@ -73,7 +71,7 @@ func encode(note any) string {
 }
 
 // parseColumn recognizes a typed column by its comment. Variants look like primary columns; NewSet separates them.
-func parseColumn(f iceberg.NestedField, inAuto bool) (Column, bool) {
+func parseColumn(f iceberg.NestedField) (Column, bool) {
 	role, rest := cutAny(f.Doc, roleComments)
 	typedBy, rest := cutAny(rest, originComments)
 	typ, ok := storedType(f.ID, f.Name, f.Type, 0)
@@ -88,8 +86,7 @@ func parseColumn(f iceberg.NestedField, inAuto bool) (Column, bool) {
 		if !ok || !c.parseSource(text) {
 			continue
 		}
-		typed := k == kindTyped && (c.fixedType() || inAuto)
-		if kindOf[k].stored == typ.Kind || typed || c.isLocalEpoch() {
+		if kindOf[k].stored == typ.Kind || k == kindTyped || c.isLocalEpoch() {
 			return c, true
 		}
 	}

@@ -111,7 +111,7 @@ func (c connectType) wantFrom(converter string) string {
 func TestEveryTypeOfConnectWithEveryConverter(t *testing.T) {
 	for name, convert := range converters {
 		for _, c := range connectTypes {
-			for format, value := range map[Format]connectValue{{ValueSchema: true}: c.row(), {Debezium: true}: c.created()} {
+			for format, value := range map[Format]connectValue{{}: c.row(), {Debezium: true}: c.created()} {
 				r := &registry{}
 				in := convert(t, r, value)
 				if got := columnC(t, learned(t, newSet(format), r, in), r, in); got != c.wantFrom(name) {
@@ -219,6 +219,6 @@ func TestAKeyInConnectsEnvelopeIsDecoded(t *testing.T) {
 		Key:   converters["envelope"](t, nil, connectPrimitive("int32", "", 7).row()).Value,
 		Value: []byte(`{"schema":{"type":"string"},"payload":"a line"}`),
 	}
-	expect(t, learned(t, newSet(Format{KeySchema: true, ValueSchema: true}), nil, in), nil, in,
+	expect(t, learned(t, newSet(Format{KeySchema: true}), nil, in), nil, in,
 		"decoded_value string, decoded_key struct<c: int>", `decoded_value="a line" decoded_key={"c":7} unfit=0`)
 }

@@ -116,21 +116,13 @@ func (m *member) smallInteger() bool {
 	return m.kind == kindLong && m.cell.Int >= -maxExactInt && m.cell.Int <= maxExactInt
 }
 
-// as returns the value in a kind, or null if that would lose anything.
-func (m *member) as(k kind) datafile.Cell {
-	if m.holders.has(k) {
-		return m.cell
-	}
-	return datafile.Cell{}
-}
-
-// coerce returns the value for a column whose type is fixed, or null if it does not convert. It accepts more than
-// member.as does: it reads quoted numbers and booleans such as "10", rounds to the nearest double, and reads times from
-// numbers and text.
+// coerce returns the value for a column whose type is fixed, or null if it does not convert. It reads quoted numbers
+// and booleans such as "10", rounds to the nearest double, and reads times from numbers and text.
 func (m *member) coerce(k kind) datafile.Cell {
 	switch {
-	case m.holders == 0 || m.holders.has(k):
-		return m.as(k)
+	case m.holders == 0:
+	case m.holders.has(k):
+		return m.cell
 	case k == kindJSON:
 		return datafile.Cell{Valid: true, Bytes: m.raw}
 	case m.kind == kindString:

@@ -15,6 +15,9 @@ type Decoding struct {
 	Key        unprefixed.Versions    `json:"key,omitzero"`
 	Value      unprefixed.Versions    `json:"value,omitzero"`
 	Flattening topicconfig.Flattening `json:"flattening,omitzero"`
+	// PlainJSON means that values which are JSON objects are read without their JSON Schema or Connect's envelope. Convert
+	// sets it for a table whose columns came from such values, since their schemas may lack some of those fields.
+	PlainJSON bool `json:"plainJSON,omitzero"`
 
 	// Generation rises with each change of the decoding. A file's tally has the generation that it was written with.
 	Generation int64 `json:"generation"`
@@ -37,6 +40,7 @@ func (d Decoding) Next(
 		next.TopicVersion = topicVersion
 		subjects = config.TableSubjects(subjects)
 		next.Flattening = config.Flattening(d.Flattening)
+		next.PlainJSON = d.PlainJSON && !config.AsksForSchemas()
 	}
 
 	keysStable, err := follow(ctx, registry, &next.Key, subjects.Key)
@@ -48,7 +52,7 @@ func (d Decoding) Next(
 		return d, err
 	}
 
-	stable := keysStable && valuesStable && next.Flattening == d.Flattening
+	stable := keysStable && valuesStable && next.Flattening == d.Flattening && next.PlainJSON == d.PlainJSON
 	if stable && next.Key.Equal(d.Key) && next.Value.Equal(d.Value) {
 		return d, nil
 	}

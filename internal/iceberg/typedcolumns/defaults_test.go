@@ -15,40 +15,32 @@ const (
 )
 
 // inEachTable runs a test on an auto table and on one of the kind schema.
-func inEachTable(t *testing.T, test func(*testing.T, *modelTable)) {
-	t.Run("auto", func(t *testing.T) {
-		m := newAutoTable(t)
-		m.format.Defaults = true
-		test(t, m)
-	})
-	t.Run("schema", func(t *testing.T) {
-		m := newModelTable(t)
-		m.format = Format{ValueSchema: true, Paths: true, Defaults: true}
-		test(t, m)
-	})
+func newDefaultsTable(t *testing.T) *modelTable {
+	m := newAutoTable(t)
+	m.format.Defaults = true
+	return m
 }
 
 // expectInAnyOrder adds the records that a function returns one at a time, forwards and backwards, and compares rows.
 func expectInAnyOrder(t *testing.T, records func(*testing.T, *registry) []string, want ...string) {
 	t.Helper()
 	for _, backwards := range []bool{false, true} {
-		inEachTable(t, func(t *testing.T, m *modelTable) {
-			values, want := records(t, &m.registry), slices.Clone(want)
-			if backwards {
-				slices.Reverse(values)
-				slices.Reverse(want)
-			}
-			for _, v := range values {
-				m.add(v)
-			}
+		m := newDefaultsTable(t)
+		values, want := records(t, &m.registry), slices.Clone(want)
+		if backwards {
+			slices.Reverse(values)
+			slices.Reverse(want)
+		}
+		for _, v := range values {
+			m.add(v)
+		}
 
-			m.expectCurrentRows()
-			for i := range want {
-				if got := sortedWords(m.row(i)); got != sortedWords(want[i]) {
-					t.Errorf("backwards %v: row %d is %s, want %s", backwards, i, got, want[i])
-				}
+		m.expectCurrentRows()
+		for i := range want {
+			if got := sortedWords(m.row(i)); got != sortedWords(want[i]) {
+				t.Errorf("backwards %v: row %d is %s, want %s", backwards, i, got, want[i])
 			}
-		})
+		}
 	}
 }
 
@@ -104,14 +96,13 @@ func TestAvroDefaultsOfEveryType(t *testing.T) {
 			`{"x":1}`, []any{0, 0}, `{"x":1,"z":2}`,
 		},
 	} {
-		inEachTable(t, func(t *testing.T, m *modelTable) {
-			added := fmt.Sprintf(`,{"name":"c","type":%s,"default":%s}`, c.typ, c.stated)
-			m.add(avroValue(t, &m.registry, avroRecord(idField), 1))
-			m.add(avroValue(t, &m.registry, avroRecord(idField+added), append([]any{2}, c.later...)...))
-			if got := m.row(0); got != "id=1 c="+c.want {
-				t.Errorf("%s: the older row is %s, want c=%s", c.typ, got, c.want)
-			}
-		})
+		m := newDefaultsTable(t)
+		added := fmt.Sprintf(`,{"name":"c","type":%s,"default":%s}`, c.typ, c.stated)
+		m.add(avroValue(t, &m.registry, avroRecord(idField), 1))
+		m.add(avroValue(t, &m.registry, avroRecord(idField+added), append([]any{2}, c.later...)...))
+		if got := m.row(0); got != "id=1 c="+c.want {
+			t.Errorf("%s: the older row is %s, want c=%s", c.typ, got, c.want)
+		}
 	}
 }
 
@@ -134,19 +125,18 @@ func TestOnlyTheBranchWithTheDefaultGetsIt(t *testing.T) {
 	const voucher = `{"type":"record","name":"Voucher","fields":[{"name":"code","type":"long"}]}`
 	pays := func(typ string) string { return avroRecord(`{"name":"pay","type":` + typ + `}`) }
 
-	inEachTable(t, func(t *testing.T, m *modelTable) {
-		m.add(avroValue(t, &m.registry, pays(card("")), 1))
-		either := m.registry.add(t, schema.Avro, pays("["+card("")+","+voucher+"]"))
-		m.add(string(avro(either, 0, 2)), string(avro(either, 1, 3)))
-		m.add(avroValue(t, &m.registry, pays("["+card(","+tierField)+","+voucher+"]"), 0, 4, 1))
+	m := newDefaultsTable(t)
+	m.add(avroValue(t, &m.registry, pays(card("")), 1))
+	either := m.registry.add(t, schema.Avro, pays("["+card("")+","+voucher+"]"))
+	m.add(string(avro(either, 0, 2)), string(avro(either, 1, 3)))
+	m.add(avroValue(t, &m.registry, pays("["+card(","+tierField)+","+voucher+"]"), 0, 4, 1))
 
-		m.expect("pay struct<id: long, Voucher: struct<code: long>, tier: string>")
-		for i, want := range []bool{true, true, false, false} {
-			if strings.Contains(m.row(i), `"tier":"basic"`) != want {
-				t.Errorf("row %d is %s", i, m.row(i))
-			}
+	m.expect("pay struct<id: long, Voucher: struct<code: long>, tier: string>")
+	for i, want := range []bool{true, true, false, false} {
+		if strings.Contains(m.row(i), `"tier":"basic"`) != want {
+			t.Errorf("row %d is %s", i, m.row(i))
 		}
-	})
+	}
 }
 
 func TestJSONSchemasGiveDefaults(t *testing.T) {
@@ -187,54 +177,50 @@ func TestChangedRowsGetDefaultsAndDeletionsDoNot(t *testing.T) {
 }
 
 func TestADefaultConvertsToTheDeclaredType(t *testing.T) {
-	inEachTable(t, func(t *testing.T, m *modelTable) {
-		m.declared = map[string]string{"at": "timestamp_s"}
-		m.add(avroValue(t, &m.registry, avroRecord(idField), 1))
-		m.add(avroValue(t, &m.registry, avroRecord(idField+`,{"name":"at","type":"long","default":60}`), 2, 0))
-		if got := sortedWords(m.row(0)); got != `at="1970-01-01T00:01:00Z" id=1` {
-			t.Errorf("the older row is %s", got)
-		}
-	})
+	m := newDefaultsTable(t)
+	m.declared = map[string]string{"at": "timestamp_s"}
+	m.add(avroValue(t, &m.registry, avroRecord(idField), 1))
+	m.add(avroValue(t, &m.registry, avroRecord(idField+`,{"name":"at","type":"long","default":60}`), 2, 0))
+	if got := sortedWords(m.row(0)); got != `at="1970-01-01T00:01:00Z" id=1` {
+		t.Errorf("the older row is %s", got)
+	}
 }
 
 func TestDefaultsThatNoOlderRowNeedsCostNoBackfill(t *testing.T) {
-	inEachTable(t, func(t *testing.T, m *modelTable) {
-		const note = `,{"name":"note","type":["null","string"],"default":null}`
-		const home = `,{"name":"home","type":{"type":"record","name":"H","fields":[` + tierField + `]}}`
-		m.add(avroValue(t, &m.registry, avroRecord(tierField), 1))
-		m.add(avroValue(t, &m.registry, avroRecord(tierField+note), 1, 0))
-		m.add(avroValue(t, &m.registry, avroRecord(tierField+note+home), 1, 0, 1))
-		if m.rewrites > 0 {
-			t.Errorf("the table was rewritten %d times", m.rewrites)
-		}
-	})
+	m := newDefaultsTable(t)
+	const note = `,{"name":"note","type":["null","string"],"default":null}`
+	const home = `,{"name":"home","type":{"type":"record","name":"H","fields":[` + tierField + `]}}`
+	m.add(avroValue(t, &m.registry, avroRecord(tierField), 1))
+	m.add(avroValue(t, &m.registry, avroRecord(tierField+note), 1, 0))
+	m.add(avroValue(t, &m.registry, avroRecord(tierField+note+home), 1, 0, 1))
+	if m.rewrites > 0 {
+		t.Errorf("the table was rewritten %d times", m.rewrites)
+	}
 }
 
 func TestATableOfAnEarlierFormatGetsDefaultsOnceThatIsRaised(t *testing.T) {
-	inEachTable(t, func(t *testing.T, m *modelTable) {
-		m.format.Defaults = false
-		old := avroValue(t, &m.registry, avroRecord(idField), 1)
-		m.add(old, avroValue(t, &m.registry, avroRecord(idField+","+tierField), 2, 0, "gold"))
-		m.expect("id long, tier string", `id=1`, `id=2 tier="gold"`)
-		if slices.ContainsFunc(m.set().Columns(), Column.NeedsFormat9) {
-			t.Error("a column needs format 9")
-		}
+	m := newDefaultsTable(t)
+	m.format.Defaults = false
+	old := avroValue(t, &m.registry, avroRecord(idField), 1)
+	m.add(old, avroValue(t, &m.registry, avroRecord(idField+","+tierField), 2, 0, "gold"))
+	m.expect("id long, tier string", `id=1`, `id=2 tier="gold"`)
+	if slices.ContainsFunc(m.set().Columns(), Column.NeedsFormat9) {
+		t.Error("a column needs format 9")
+	}
 
-		m.format.Defaults = true
-		m.add(old)
-		m.expect("id long, tier string", `id=1 tier="basic"`, `id=2 tier="gold"`, `id=1 tier="basic"`)
-	})
+	m.format.Defaults = true
+	m.add(old)
+	m.expect("id long, tier string", `id=1 tier="basic"`, `id=2 tier="gold"`, `id=1 tier="basic"`)
 }
 
 func TestTheColumnOfAPathGetsTheDefault(t *testing.T) {
-	inEachTable(t, func(t *testing.T, m *modelTable) {
-		home := func(more string) string {
-			return avroRecord(`{"name":"home","type":{"type":"record","name":"H","fields":[` + idField + more + `]}}`)
-		}
-		m.declared = map[string]string{"home.tier": "string"}
-		m.add(avroValue(t, &m.registry, home(""), 1))
-		m.add(avroValue(t, &m.registry, home(","+tierField), 2, 1))
-		m.expect("home_tier string, home struct<id: long, tier: string>",
-			`home_tier="basic" home={"id":1,"tier":"basic"}`, `home={"id":2}`)
-	})
+	m := newDefaultsTable(t)
+	home := func(more string) string {
+		return avroRecord(`{"name":"home","type":{"type":"record","name":"H","fields":[` + idField + more + `]}}`)
+	}
+	m.declared = map[string]string{"home.tier": "string"}
+	m.add(avroValue(t, &m.registry, home(""), 1))
+	m.add(avroValue(t, &m.registry, home(","+tierField), 2, 1))
+	m.expect("home_tier string, home struct<id: long, tier: string>",
+		`home_tier="basic" home={"id":1,"tier":"basic"}`, `home={"id":2}`)
 }

@@ -9,22 +9,16 @@
 //
 // # Plain JSON
 //
-// This section describes the format json. In an auto table, package autotype chooses the types instead, and a rare stray
-// value is null rather than a reason to widen. A wider column then replaces the old one in the same way as here.
-//
 // A table has no typed columns yet, and gets the value {"price": 10}.
 //
 //  1. [Shredder.Split] walks the object's members (putObject). It finds no column for price, and reports that the
-//     record does not fit. The caller passes the record to [Shredder.Learn].
-//  2. member.parse works out the value's holders, which are the kinds of column that hold it without loss. Those of 10
-//     are long, double and string.
-//  3. Set.unmet returns a need, which describes the values of one field that its column does not hold. The needs of
-//     several records are merged, and keep only the holders that all values have in common.
-//  4. Set.meet adds a column of the narrowest holder: price long. A new shredder fills its cell with 10.
+//     record does not fit. The caller passes the record to [Shredder.Learn], together with those that follow.
+//  2. Package autotype samples their values, and chooses the narrowest type that holds nearly all of each field.
+//  3. Set.adapt adds the column: price long. A new shredder fills its cell with 10.
 //
-// The next value is {"price": 19.99}. Its holders are double and string, so Set.meet widens the column. Iceberg cannot
-// change a long to a double, so the set adds a [Pending] column, which becomes the field's target: the column that must
-// hold every value. The caller backfills it by rewriting the older files, and [Set.Promoted] then gives it the name.
+// The next value is {"price": 19.99}, which needs a double. Iceberg cannot change a long to a double, so the set adds a
+// [Pending] column, which becomes the field's target: the column that must hold every value. The caller backfills it by
+// rewriting the older files, and [Set.Promoted] then gives it the name.
 //
 //	                     columns                       row of 10   row of 19.99
 //	at first             price long                    10
@@ -33,7 +27,8 @@
 //	after the backfill   price double                  10          19.99
 //
 // The value {"price": "N/A"} widens nothing, because that text means that the price is missing. Its cell is null, and
-// it is counted as a [Misfit], which is a value that the table lacks or holds in an unsuitable type.
+// it is counted as a [Misfit], which is a value that the table lacks or holds in an unsuitable type. So is
+// {"price": "free"}, until [Set.Review] finds so many such values that the column becomes text.
 //
 // # Records with a schema
 //

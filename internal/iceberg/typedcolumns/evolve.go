@@ -6,18 +6,17 @@ import (
 	"strings"
 
 	"github.com/apache/iceberg-go"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
 // Declare applies a topic's declared types, given as type names by field. A column gets a pending replacement if its
-// declared type changes, or if plain JSON must decide its type because the declaration is gone. So does a field that an
-// earlier version of korvet spread over one column for each type, which have the role Variant.
+// declared type changes, or if the records must decide its type because the declaration is gone.
 func (s *Set) Declare(types map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	source := s.format.valueSource()
-	if s.auto {
-		types = s.withFieldNames(types, source)
-	}
+	types = s.withFieldNames(types, source)
 	if s.format.NestedTypes && !s.format.RawValues {
 		s.declared = map[string]string{}
 		maps.Copy(s.declared, types)
@@ -36,21 +35,20 @@ func (s *Set) Declare(types map[string]string) {
 		if c.Role != Primary || c.Source != source || types[c.Field] != "" {
 			continue
 		}
-		switch target := s.target(c.key()); {
-		case target.path: // It stays declared, because only a declaration fills a path.
-		case target.origin == declared && s.auto:
+
+		// A path stays declared, because only a declaration fills it.
+		if target := s.target(c.key()); target.Declared() && !target.path {
 			s.inferAgain(*target)
-		case target.origin == declared && target.input != plainJSON: // The next schema widens it if necessary.
-			target.origin = widened
-			s.version++
-		case target.origin == declared:
-			s.widen(*target, min(c.kind, kindString)) // The kinds after kindString are never inferred, and become text.
-		case !target.fixedType() && target.origin == inferred:
-			if k := s.commonKind(c); k != c.kind {
-				s.widen(c, k)
-			}
 		}
 	}
+}
+
+// inferAgain replaces a column with one that takes its type from the values that the backfill meets.
+func (s *Set) inferAgain(c Column) {
+	c.setKind(kindString)
+	c.Undecided = true
+	c.origin, c.input = widened, plainJSON
+	s.replace(c)
 }
 
 // declareField gives a top-level field its declared type, or a path its column.
@@ -61,7 +59,7 @@ func (s *Set) declareField(f field, typeName string) {
 	}
 
 	c.Field, c.Source = f.name, f.source
-	c.path = s.format.Paths && strings.Contains(f.name, ".")
+	c.path = strings.Contains(f.name, ".")
 	if _, decoded := s.format.adds(f.source); decoded {
 		c.input = schemaOrJSON
 	}
@@ -86,7 +84,7 @@ func (s *Set) declare(want Column) {
 		}
 	}
 
-	if s.auto && want.kind == kindTimestamp && !want.path {
+	if want.kind == kindTimestamp && !want.path {
 		want.takeZoneOf(c)
 	}
 
@@ -104,28 +102,6 @@ func (s *Set) declare(want Column) {
 	default:
 		s.replace(want)
 	}
-}
-
-// commonKind is the narrowest kind that may hold the values of a primary column and its variants.
-func (s *Set) commonKind(c Column) kind {
-	k := c.kind
-	for _, i := range s.fields[c.key()] {
-		switch v := &s.list[i]; {
-		case v.Role != Variant:
-		case k == kindLong && v.kind == kindDouble:
-			k = kindDouble
-		default:
-			k = kindString
-		}
-	}
-	return k
-}
-
-// widen replaces a column with one of a wider kind.
-func (s *Set) widen(c Column, k kind) {
-	c.setKind(k)
-	c.origin = widened
-	s.replace(c)
 }
 
 // replace makes c its field's pending column. Iceberg cannot change a long to a double or a string, so it has a new id.
@@ -183,11 +159,6 @@ func (s *Set) promoted(ready func(pending *Column) bool) *Set {
 		switch old := p.find(c.key(), Primary); {
 		case old == nil:
 			c.Name = p.freeName(p.wantedName(field{c.Source, c.fieldName()}))
-		// The field's values are spread over the old column and its variants. The old column becomes one more variant,
-		// so that the variants together still have every value.
-		case old.origin == inferred && p.find(c.key(), Variant) != nil:
-			c.Name, old.Name = old.Name, p.freeName(old.Name+"_"+kindOf[old.kind].name)
-			old.Role = Variant
 		default:
 			c.Name, old.Name = old.Name, p.freeName(old.Name+"_retired")
 			old.Role = Retired
@@ -209,7 +180,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 	p := &Set{
 		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version, topic: s.topic,
 		fields: map[field][]int{}, names: maps.Clone(s.names), decoding: s.decoding, fixed: s.fixed,
-		ranks: maps.Clone(s.ranks), known: map[field]bool{}, auto: s.auto, declared: s.declared,
+		ranks: maps.Clone(s.ranks), known: map[field]bool{}, declared: s.declared,
 	}
 	for _, c := range s.list {
 		if keep(c) {
@@ -264,10 +235,26 @@ func OnlyAdds(before, after []Column) bool {
 	}
 
 	same := func(a, b Column) bool {
-		sameRules := a.decoding.orZero().Generation == b.decoding.orZero().Generation && a.inAuto == b.inAuto
+		sameRules := a.decoding.orZero().Generation == b.decoding.orZero().Generation
 		return sameRules && a.ID == b.ID && a.Name == b.Name && a.Comment() == b.Comment() && a.Type().Equals(b.Type())
 	}
 	holdsOlderValues := func(c Column) bool { return c.Role != Primary || c.Declared() }
 	kept, added := after[:len(before)], after[len(before):]
 	return slices.EqualFunc(before, kept, same) && !slices.ContainsFunc(added, holdsOlderValues)
+}
+
+// withFields returns a table's schema with other fields. In a typed table, the records' fields come first, then the
+// fixed columns, and last the leftovers.
+func withFields(table *iceberg.Schema, fields []iceberg.NestedField) *iceberg.Schema {
+	place := func(f iceberg.NestedField) int {
+		switch {
+		case f.Doc == sourceComments[Leftovers]:
+			return 2
+		case f.ID <= datafile.HeadersID:
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(fields, func(a, b iceberg.NestedField) int { return place(a) - place(b) })
+	return withOptionalHeaderKey(iceberg.NewSchemaWithIdentifiers(table.ID, table.IdentifierFieldIDs, fields...))
 }

@@ -53,7 +53,7 @@ func Example_renamedField() {
 		`{"type": "record", "name": "User", "fields": [{"name": "city", "type": "string", "aliases": ["town"]}]}`,
 	)
 	set := typedcolumns.NewEmptySet("", limits)
-	set.SetFormat(typedcolumns.Format{ValueSchema: true})
+	set.SetFormat(typedcolumns.Format{})
 
 	// Each value is a zero byte, the schema's id in four bytes, and an Avro string.
 	fmt.Println("schema 1")

@@ -51,7 +51,7 @@ func (s *Shredder) LearnFor(ctx context.Context, schemas schema.Source, r *recor
 }
 
 func (s *Shredder) learnsJSON(source Source, p *part) bool {
-	return s.follows[source].plain && s.readsJSON(p) && !s.format.prefersSchema(p)
+	return s.follows[source].plain && p.isPlain() && !s.format.prefersSchema(p)
 }
 
 // MustLearn reports whether the plain JSON of the last Split needs a change of the set. The caller should then pass the
@@ -59,18 +59,11 @@ func (s *Shredder) learnsJSON(source Source, p *part) bool {
 func (s *Shredder) MustLearn() bool {
 	for source := range sources {
 		p := &s.reader.parts[source]
-		if s.learnsJSON(source, p) && s.set.mustLearn(source, p) {
+		if s.learnsJSON(source, p) && s.set.mustAdapt(source, p.object) {
 			return true
 		}
 	}
 	return false
-}
-
-func (s *Set) mustLearn(source Source, p *part) bool {
-	if s.auto {
-		return s.mustAdapt(source, p.object)
-	}
-	return len(s.unmet(nil, source, p)) > 0
 }
 
 // SplitAndLearn is Split, and also has the set learn from a record that does not fit. If the shredder is stale

@@ -13,16 +13,13 @@ import (
 )
 
 // Format says which parts of a topic's records add columns. Columns that a table already has are filled and widened
-// regardless. The zero Format is that of plain JSON values.
+// regardless. In the zero Format, values add columns by their schemas if they have one, and else as plain JSON.
 type Format struct {
 	RawValues   bool // values add none
-	ValueSchema bool // values are decoded with their registered schemas, or those in Connect's envelope
-	KeySchema   bool // likewise keys
+	KeySchema   bool // keys are decoded with their registered schemas, or those in Connect's envelope
 	Debezium    bool // values are change events in any encoding, and their rows add the columns
 	Flattened   bool // values are the rows of change events in any encoding, and add columns
-	Paths       bool // a declared name with dots is also a path into nested objects
-	Auto        bool // values add columns by their schemas if they have one, and else as plain JSON
-	Leftovers   bool // an auto table may get the column MisfitsColumn
+	Leftovers   bool // the table may get the column MisfitsColumn
 	Defaults    bool // columns learn the defaults that schemas state
 	NestedTypes bool // a declared path gives its type to the nested field itself
 }
@@ -38,11 +35,8 @@ func (f Format) valueSource() Source {
 	return Value
 }
 
-// Decodes reports whether keys or values are decoded with schemas or as change events.
-func (f Format) Decodes() bool {
-	decodesValues := f.ValueSchema && !f.RawValues
-	return f.KeySchema || f.Debezium || f.Flattened || f.Auto || decodesValues
-}
+// AddsColumns reports whether keys or values add any columns.
+func (f Format) AddsColumns() bool { return f.KeySchema || !f.RawValues }
 
 // adds reports whether a source adds columns if it is plain JSON, and if it has a schema.
 func (f Format) adds(source Source) (plain, decoded bool) {
@@ -50,19 +44,16 @@ func (f Format) adds(source Source) (plain, decoded bool) {
 	case Key:
 		return false, f.KeySchema
 	case Value:
-		if f.Flattened || (f.Auto && !f.Debezium) {
-			return true, true
-		}
 		values := !f.RawValues && !f.Debezium
-		return values && !f.ValueSchema, values && f.ValueSchema
+		return values, values
 	}
 	return f.Debezium && source == Row, f.Debezium
 }
 
-// prefersSchema reports whether only a part's schema may add columns for it. Some formats take both plain JSON and
-// schemas, and a value with a JSON Schema or in Connect's envelope would otherwise count as both.
+// prefersSchema reports whether only a part's schema may add columns for it. A flattened event that does not match its
+// schema must not add them as plain JSON.
 func (f Format) prefersSchema(p *part) bool {
-	return (f.Flattened && p.outcome.Known) || (f.Auto && p.Type != nil)
+	return p.Type != nil || (f.Flattened && p.outcome.Known)
 }
 
 // AddsMoreThan reports whether records may have fields that get a column with this format, and none with another.
@@ -99,6 +90,10 @@ type part struct {
 	writer  *decode.Writer // of its type, if that has a history
 }
 
+// isPlain reports whether the part fills columns as plain JSON. One that has a schema does not, or it would fill a column
+// only if other records had added that before.
+func (p *part) isPlain() bool { return p.object != nil && p.Type == nil }
+
 // decode reads a key or value with the registered schema that it names.
 func (p *part) decode(
 	ctx context.Context, d *decode.Decoder, schemas schema.Source, as schema.Part, data, headers []byte,
@@ -132,7 +127,6 @@ func beginsLikeEnvelope(object []byte) bool {
 type reader struct {
 	decodesKeys, decodesValues, unwraps bool
 	opensEnvelopes                      bool // of all values, not only of change events
-	mostlyPlain                         bool // values are searched for an envelope only if they begin like one
 
 	decoding      Decoding
 	keys, values  decode.Decoder
@@ -178,15 +172,16 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 	}
 
 	value.object, value.present = payload(in.Value), len(in.Value) > 0
-	// Most values of an auto table are JSON without a header, which no decoder needs to see.
-	isPlain := r.mostlyPlain && len(in.Headers) == 0 && r.decoding.Value.Name == "" && isPlainObject(in.Value)
+	// Most values are JSON without a header, which no decoder needs to see.
+	isPlain := len(in.Headers) == 0 && r.decoding.Value.Name == "" && isPlainObject(in.Value)
 	switch {
 	case isPlain:
+	case r.decoding.PlainJSON && jsonscan.Members(value.object, func(_, _ []byte) {}):
 	case r.decodesValues:
 		if err := value.decode(ctx, &r.values, schemas, schema.Value, in.Value, in.Headers); err != nil {
 			return err
 		}
-		if r.opensEnvelopes && (!r.mostlyPlain || beginsLikeEnvelope(value.object)) {
+		if r.opensEnvelopes && beginsLikeEnvelope(value.object) {
 			value.openEnvelope(&r.values, in.Value)
 		}
 	default:

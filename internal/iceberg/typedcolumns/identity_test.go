@@ -238,7 +238,7 @@ func TestEachFieldHasExactlyOneColumnInRandomHistories(t *testing.T) {
 
 func checkRandomHistory(t *testing.T, d dialect, seed uint64) {
 	e := newEvolution(d, rand.New(rand.NewPCG(seed, 36)))
-	s, set := &subject{}, newSet(Format{ValueSchema: true})
+	s, set := &subject{}, newSet(Format{})
 	var records []*record.Record
 	var versions [][]trueField
 	valueOf, columnOf, written := map[string]string{}, map[string]string{}, map[int]bool{}
@@ -310,7 +310,7 @@ func TestProtobufNumbersMatchOnlyAcrossARename(t *testing.T) {
 			records = append(records, protoVersion(t, s, c.message, fields))
 		}
 		last := records[len(records)-1]
-		set := s.commit(t, s.commit(t, newSet(Format{ValueSchema: true}), records[0]), last)
+		set := s.commit(t, s.commit(t, newSet(Format{}), records[0]), last)
 		if got := fmt.Sprint(s.texts(t, set.Shredder(), last)); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
@@ -323,7 +323,7 @@ func TestProtobufNumbersMatchOnlyAcrossARename(t *testing.T) {
 
 func TestAFieldWithoutAColumnDoesNotTakeThatOfItsName(t *testing.T) {
 	s, set := &subject{}, NewSet(fixed(), datafile.HeaderValueID, Limits{Columns: 1, NameBytes: 10})
-	set.SetFormat(Format{ValueSchema: true})
+	set.SetFormat(Format{})
 	first := protoVersion(t, s, "Guest", "a=1")
 	protoVersion(t, s, "Guest", "b=1")
 	protoVersion(t, s, "Guest", "b=1 a=2")
@@ -344,7 +344,7 @@ func releasedSet(columns ...[]string) *Set {
 		})
 	}
 	set := NewSet(fixed(fields...), 10+len(fields), defaultLimits)
-	set.SetFormat(Format{ValueSchema: true})
+	set.SetFormat(Format{})
 	return set
 }
 

@@ -24,7 +24,6 @@ const leavesPerColumn = 4
 // The fields that it adds have no ids yet. Set.add and Set.extend assign those.
 type joiner struct {
 	nameBytes int
-	auto      bool           // the table is an auto table
 	leaves    int            // how many primitive fields may still be added
 	spare     int            // how many more structs may gain after those
 	around    []*decode.Type // the types that enclose the current one, outermost first; it reveals recursion
@@ -119,7 +118,7 @@ func (j *joiner) unrollFields(t *decode.Type, h history) (columns []datafile.Col
 }
 
 func (j *joiner) fieldName(siblings []datafile.Column, field string) string {
-	return fieldName(siblings, nameFor(field, j.auto))
+	return fieldName(siblings, ownName(field))
 }
 
 // fieldName returns the name for a new field of a struct. It appends a number if a sibling has the name in any case,

@@ -80,7 +80,7 @@ func TestEveryWayInWhichAJSONSchemaImpliesAType(t *testing.T) {
 	for _, c := range impliedTypes {
 		r := &registry{}
 		in := propertyC(t, r, c[0], c[1])
-		if got := columnC(t, learned(t, newSet(Format{ValueSchema: true}), r, in), r, in); got != c[2] {
+		if got := columnC(t, learned(t, newSet(Format{}), r, in), r, in); got != c[2] {
 			t.Errorf("%s gives %s, want %s", c[0], got, c[2])
 		}
 	}
@@ -91,7 +91,7 @@ func TestAColumnOfTextKeepsTheTextOfAnImpliedType(t *testing.T) {
 		`{"format":"date-time"}`: `"2026-01-02T03:00:00+01:00"`, `{"minimum":0}`: `"none"`,
 	} {
 		r := &registry{}
-		s := learned(t, newSet(Format{ValueSchema: true}), r, propertyC(t, r, `{}`, value))
+		s := learned(t, newSet(Format{}), r, propertyC(t, r, `{}`, value))
 		in := propertyC(t, r, subschema, value)
 		if got := columnC(t, learned(t, s, r, in), r, in); got != "string "+value {
 			t.Errorf("%s gives %s", subschema, got)
@@ -111,6 +111,6 @@ func FuzzJSONSchemas(f *testing.F) {
 		}
 
 		r := &registry{}
-		rewritten(t, newSet(Format{ValueSchema: true}), r, propertyC(t, r, subschema, value))
+		rewritten(t, newSet(Format{}), r, propertyC(t, r, subschema, value))
 	})
 }

@@ -3,8 +3,10 @@ package typedcolumns
 import (
 	"iter"
 	"slices"
+	"strings"
 
-	"github.com/korvet-io/korvet/internal/util/jsonscan"
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
 // Learn adds and widens columns so that they hold values of plain JSON, and reports whether it changed any. It does not
@@ -15,150 +17,240 @@ func (s *Set) Learn(values iter.Seq[[]byte]) bool {
 	})
 }
 
-// learnObjects adds and widens columns for JSON objects, and reports whether it changed any. It merges the needs of all
-// objects before it changes a column, so that 10 followed by 19.99 gives a double at once, without a widening.
+// learnObjects adds and widens columns for JSON objects, and reports whether it changed any. It samples all objects
+// before it changes a column, so that 10 followed by 19.99 gives a double at once, without a widening.
 func (s *Set) learnObjects(objects iter.Seq2[Source, *part]) bool {
-	if s.auto {
-		return s.learnAuto(objects)
+	var samples [sources]autotype.Sample
+	for source, p := range objects {
+		s.addToSample(&samples[source], source, p.object)
 	}
 
-	var needs, found []need
-	var order []field
-	positions := map[field]int{}
-
-	for source, p := range objects {
-		found = s.unmet(found[:0], source, p)
-		earlier := len(needs)
-		for _, n := range found {
-			if i, ok := positions[n.field]; ok {
-				needs[i].add(&n)
-			} else if n.known || len(needs) < s.limits.Columns {
-				positions[n.field] = len(needs)
-				needs = append(needs, n)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.version
+	defer s.declareNested(s.nextID)
+	for source := range sources {
+		for _, m := range samples[source].Members() {
+			if len(s.ranks) < 2*s.limits.Columns {
+				s.rank(field{source, m.Name})
 			}
 		}
-		if len(needs) > earlier {
-			order = s.appendMembers(order, source, p.object)
+
+		// The fields that can have their own names choose first, so that log.level does not take the name of log_level.
+		adaptations := s.adaptations(source, &samples[source])
+		for _, last := range []bool{false, true} {
+			for _, a := range adaptations {
+				if isRespelled := ownName(a.field.name) != a.field.name; isRespelled == last {
+					s.adapt(a)
+				}
+			}
 		}
 	}
-	if len(needs) == 0 {
+	return s.version > before
+}
+
+// mustAdapt reports whether an object of plain JSON would change the columns.
+func (s *Set) mustAdapt(source Source, object []byte) bool {
+	var sample autotype.Sample
+	s.addToSample(&sample, source, object)
+
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.adaptations(source, &sample)) > 0
+}
+
+// addToSample adds the members of an object that have a column, or may get one.
+func (s *Set) addToSample(sample *autotype.Sample, source Source, object []byte) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	sample.Add(object, func(name []byte) bool {
+		mayBeAdded := s.canAddColumn(len(name)) && len(sample.Members()) < 2*s.limits.Columns
+		return mayBeAdded || s.known[field{source, autotype.Fold(string(name))}]
+	})
+}
+
+// adaptation is the change of one field's column.
+type adaptation struct {
+	field  field
+	column datafile.Column // its new type
+	change autotype.Change // of the column that it has; Unchanged if it has none
+	isNull bool            // it has no column, and no values yet
+	splits *field          // the field whose column has held its values so far, or nil
+}
+
+// adaptations lists the changes that make the columns of a source hold a sample. The caller holds s.mu.
+func (s *Set) adaptations(source Source, sample *autotype.Sample) (list []adaptation) {
+	if len(sample.Members()) == 0 {
+		return nil
+	}
+
+	targets := s.objectTargets(source, sample.Has)
+	names := make([]datafile.Column, len(targets))
+	for i, c := range targets {
+		names[i] = datafile.Column{Name: c.Field, Aliases: c.Aliases}
+	}
+
+	rules := s.rules()
+	room := s.freeColumns()
+	roomForEmpty := room - s.empties()
+	adds, _ := s.format.adds(source)
+	for _, g := range autotype.GroupMembers(names, sample.Members()) {
+		a := adaptation{field: field{source, g.Name}}
+		var needed bool
+		switch {
+		case g.Field >= 0 && targets[g.Field].Auto():
+			a.field = targets[g.Field].key()
+			a.column, a.change = rules.Fit(targets[g.Field].Column, g.Shape)
+			needed = a.change != autotype.Unchanged
+		case g.Field >= 0 && targets[g.Field].Undecided:
+			a.field = targets[g.Field].key()
+			a.column, a.change = withZoneOf(targets[g.Field].Column, g.Shape)
+			needed = g.Decides()
+		case g.Field >= 0 || !adds || room <= 0 || !s.canAddColumn(len(g.Name)):
+		case g.IsNull():
+			a.isNull = true
+			needed = roomForEmpty > 0 && !s.known[field{source, autotype.Fold(g.Name)}]
+			if needed {
+				roomForEmpty--
+			}
+		default:
+			a.column, needed = rules.Create("", g.Shape), true
+			room--
+			if g.Splits >= 0 {
+				a.splits = new(targets[g.Splits].key())
+			}
+		}
+
+		if needed {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// objectTargets returns the targets of a source's fields that have a wanted name, ordered by field. A member whose name
+// differs in case from several fields fills the first, so the order must not depend on ids, which replacements change.
+func (s *Set) objectTargets(source Source, wanted func(name string) bool) (targets []*Column) {
+	for i := range s.list {
+		c := &s.list[i]
+		isWanted := c.Source == source && c.Field != "" && slices.ContainsFunc(namesOf(&c.Column, c.Field), wanted)
+		if isWanted && c == s.target(c.key()) {
+			targets = append(targets, c)
+		}
+	}
+	slices.SortFunc(targets, func(a, b *Column) int { return strings.Compare(a.Field, b.Field) })
+	return targets
+}
+
+func (s *Set) rules() *autotype.Rules {
+	name := func(siblings []datafile.Column, member string) string { return fieldName(siblings, ownName(member)) }
+	return &autotype.Rules{Leaves: s.freeLeaves(), Spare: s.maxLeaves(), NameBytes: s.limits.NameBytes, Name: name}
+}
+
+// adapt carries out an adaptation. The caller holds s.mu.
+func (s *Set) adapt(a adaptation) {
+	c := Column{Field: a.field.name, Source: a.field.source}
+	target := s.target(a.field)
+	if target != nil {
+		c = *target
+	}
+	if a.isNull {
+		a.column = datafile.Column{Kind: datafile.String}
+		c.Role = Empty
+	}
+	c.setType(a.column)
+
+	switch {
+	case a.change == autotype.InPlace && !addsToEntries(&c.Column):
+		s.changeInPlace(target, c)
+	case a.change != autotype.Unchanged:
+		c.origin = max(c.origin, widened)
+		s.replace(c)
+	case a.splits != nil: // Earlier rows have this field's values in the other column.
+		other := *s.target(*a.splits)
+		other.origin = max(other.origin, widened)
+		s.replace(other)
+		s.replace(c)
+	default:
+		c.Name = s.plainName(a.field)
+		s.add(c)
+	}
+}
+
+// A field that has only been null gets an Empty column, so that queries can name it. No file has that column, so the
+// first value can replace it with one of any type, without a backfill.
+
+func (s *Set) empties() (n int) {
+	for i := range s.list {
+		if s.list[i].Role == Empty {
+			n++
+		}
+	}
+	return n
+}
+
+// dropEmpty removes a field's Empty column, in any spelling, and frees its name.
+func (s *Set) dropEmpty(f field) {
+	isOfField := func(c Column) bool {
+		return c.Role == Empty && c.Source == f.source && autotype.Fold(c.Field) == autotype.Fold(f.name)
+	}
+	i := slices.IndexFunc(s.list, isOfField)
+	if i < 0 {
+		return
+	}
+
+	delete(s.names, strings.ToLower(s.list[i].Name))
+	kept := slices.Delete(s.list, i, i+1)
+	s.list = nil
+	clear(s.fields)
+	for _, c := range kept {
+		s.insert(c)
+	}
+}
+
+// Review turns fields into text, or back, as the counts of all its records call for. It reports
+// whether it changed any. The counts must come from files that have all of the set's targets.
+func (s *Set) Review(m *Misfits) bool {
+	if s == nil {
 		return false
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, f := range order {
-		s.rank(f)
+	before := s.version
+	rules := s.rules()
+	for _, c := range slices.Clone(s.list) {
+		target := s.target(c.key())
+		if !c.Auto() || target == nil || target.ID != c.ID {
+			continue
+		}
+
+		// A column that a schema fills is never narrowed, because the schema's next record would widen it again.
+		reviewed, changed := rules.Review(c.Column, m.CountsOf, !c.FromSchema())
+		if changed {
+			s.adapt(adaptation{field: c.key(), column: reviewed, change: autotype.Replaced})
+		}
 	}
 
-	before := s.version
-	for _, n := range needs {
-		s.meet(n)
+	// The objects around a declared field never become text.
+	hasDeclaredFields := slices.ContainsFunc(s.list, func(c Column) bool { return c.HasDeclaredType() })
+	if s.version > before && m.leftoversBecomeText() && !hasDeclaredFields {
+		s.retire(field{source: Leftovers}) // The backfill empties the map.
 	}
 	return s.version > before
 }
 
-// appendMembers adds an object's fields to a list without duplicates. It includes those that are null, so that their
-// columns keep their places if the first value comes later.
-func (s *Set) appendMembers(list []field, source Source, object []byte) []field {
-	jsonscan.Members(object, func(name, _ []byte) {
-		withinLimits := len(list) < s.limits.Columns && len(name) <= s.limits.NameBytes
-		if f := (field{source, string(name)}); withinLimits && !slices.Contains(list, f) {
-			list = append(list, f)
+// withFieldNames returns declared types under the spellings that their fields' columns have.
+func (s *Set) withFieldNames(types map[string]string, source Source) map[string]string {
+	respelled := map[string]string{}
+	targets := s.objectTargets(source, func(string) bool { return true })
+	for name, typeName := range types {
+		isSimilar := func(c *Column) bool { return autotype.Fold(c.Field) == autotype.Fold(name) && types[c.Field] == "" }
+		i := slices.IndexFunc(targets, isSimilar)
+		if i >= 0 && s.target(field{source, name}) == nil {
+			name = targets[i].Field
 		}
-	})
-	return list
-}
-
-// rank returns a field's place in the order in which the set has met its fields, and gives a new field the next place.
-// New columns are added to the table's schema in this order.
-func (s *Set) rank(f field) int {
-	if s.ranks[f] == 0 {
-		s.ranks[f] = len(s.ranks) + 1
+		respelled[name] = max(respelled[name], typeName) // If two spellings collide, the map's order must not decide.
 	}
-	return s.ranks[f]
-}
-
-// unmet returns a need for each field of a JSON object whose value the columns do not hold, and for which the limits
-// and the format allow a change. list must be empty, and only lends its memory.
-func (s *Set) unmet(list []need, source Source, p *part) []need {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	adds, _ := s.format.adds(source)
-
-	object := jsonscan.Members(p.object, func(name, raw []byte) {
-		c := s.target(field{source, string(name)})
-		if !adds && (c == nil || c.input == schemaOnly) {
-			return
-		}
-		if c == nil && (!s.canAddColumn(len(name)) || len(list) >= s.limits.Columns) {
-			return
-		}
-
-		var m member
-		m.parse(raw)
-		hasColumn := c != nil && c.input != schemaOnly && c.staysFor(&m)
-		if m.holders == 0 || hasColumn {
-			return
-		}
-
-		n := newNeed(field{source, string(name)}, &m, p.at)
-		n.known = c != nil
-		if i := slices.IndexFunc(list, func(o need) bool { return o.field == n.field }); i >= 0 {
-			list[i].add(&n)
-		} else {
-			list = append(list, n)
-		}
-	})
-	if !object {
-		return list[:0]
-	}
-	return list
-}
-
-// staysFor reports whether a value of plain JSON leaves the column's type as it is.
-func (c *Column) staysFor(m *member) bool {
-	return c.fixedType() || m.holders.has(c.kind) || (nullIfMissing.has(c.kind) && m.missing())
-}
-
-// canAddColumn reports whether the limits allow a column for one more field.
-func (s *Set) canAddColumn(nameBytes int) bool {
-	return nameBytes > 0 && nameBytes <= s.limits.NameBytes && s.freeColumns() > 0
-}
-
-// freeColumns returns how many more fields may get a column.
-func (s *Set) freeColumns() int {
-	return s.limits.Columns - len(s.fields) + len(s.fields[field{source: Leftovers}])
-}
-
-// meet adds or widens a column so that it holds the values of a need. It checks the column again, because another
-// partition may have changed it since the need was found. The caller holds s.mu.
-//
-// A field has one column, so that a sum over it misses no value. That column only ever widens here: a long to a double,
-// and anything to text. Text holds every value, so a field costs at most two backfills, whatever its records have.
-func (s *Set) meet(n need) {
-	switch c := s.target(n.field); {
-	case c == nil && s.canAddColumn(len(n.field.name)):
-		added := Column{Field: n.field.name, Source: n.field.source, Retyped: n.retyping(), BeganBlank: n.isBlank()}
-		added.Name = s.plainName(n.field)
-		added.setKind(n.narrowest())
-		s.add(added)
-	case c != nil && c.input == schemaOnly: // A schema has made the column. From now on it reads plain JSON too.
-		c.input = schemaOrJSON
-		s.version++
-	case c == nil || c.fixedType() || n.holders.has(c.kind): // no room for a column, a declared type, or wide enough
-	case c.kind == kindLong && n.holders.has(kindDouble):
-		s.widen(*c, kindDouble)
-	default:
-		// Text is chosen over a null, which would hide real values, such as a postal code with a letter.
-		text := *c
-		text.setKind(kindString)
-
-		// Retyped.From is the type that korvet suggests to declare. If the values include a fraction, that is double.
-		needsDouble := c.kind == kindLong && n.fraction
-		s.widenFor(n.culprit(c.kind), text)
-		if needsDouble {
-			s.target(n.field).Retyped.From = kindOf[kindDouble].name
-		}
-	}
+	return respelled
 }

@@ -84,7 +84,7 @@ func (s *Set) learnSchema(source Source, p *part, h history) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	j := joiner{nameBytes: s.limits.NameBytes, auto: s.auto, leaves: s.freeLeaves(), spare: s.maxLeaves()}
+	j := joiner{nameBytes: s.limits.NameBytes, leaves: s.freeLeaves(), spare: s.maxLeaves()}
 	j.takesDefaults = s.format.Defaults && source != Key // A default would make different keys look alike.
 	before, firstNewID := slices.Clone(s.list), s.nextID
 	defer s.declareNested(firstNewID)
@@ -154,7 +154,7 @@ func targetsOf(columns []Column, source Source) (positions []int, names []knownA
 	index := map[string]int{}
 	for position := range columns {
 		c := &columns[position]
-		if c.Source != source || c.Role == Variant || c.Role == Retired || c.Role == Empty {
+		if c.Source != source || !c.isWritten() {
 			continue
 		}
 		i, ok := index[c.Field]
@@ -197,7 +197,7 @@ func (s *Set) addDecoded(j *joiner, source Source, f decode.Field, h history) fi
 func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history, at Position) {
 	c := *target
 	j.onlySchemas, j.widened = c.input == schemaOnly, c.origin == widened
-	isNull := t.Missing && nullIfMissing.has(c.kind)
+	isNull := t.Missing && c.kind <= kindDouble // In booleans and numbers, text such as "N/A" is null.
 	if c.origin != declared && !isNull {
 		c.setType(j.join(c.Column, t, h))
 	}
@@ -239,7 +239,7 @@ func HasNewInput(older, columns []Column) bool {
 	}
 	ways := func(c *Column) []way {
 		in := c.input
-		if c.inAuto && c.Source == Value { // Its format reads both.
+		if c.Source == Value { // Its format reads both.
 			in = schemaOrJSON
 		}
 		return [][]way{

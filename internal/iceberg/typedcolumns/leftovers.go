@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 )
 
-// A leftover is a value that no cell has, because it does not fit its column or the table's limits allow it none. An auto
+// A leftover is a value that no cell has, because it does not fit its column or the table's limits allow it none. A
 // table keeps its leftovers in one map, from each value's path to its JSON. It gets that column with its first leftover.
 
 // MisfitsColumn is the name of that map.
@@ -140,7 +140,7 @@ func (s *Shredder) putLeftovers() (fits bool) {
 		return true
 	}
 
-	mayAdd := s.set.Auto() && s.format.Leftovers
+	mayAdd := s.set != nil && s.format.Leftovers
 	if !mayAdd || s.Stale() {
 		return true
 	}

@@ -23,13 +23,11 @@ const (
 	IntegerAsText               // a text column holds a number, which therefore compares as text
 	FractionAsText              // likewise, for a number that only a double holds
 	BooleanAsText               // likewise
-	ForcesText                  // the value does not fit the type that its column had before it became text
+	ForcesText                  // only in files that await their conversion: the value has made its column text
 	Unconverted                 // the value does not convert to its column's type, so it is null
 	Missing                     // the value is text that means missing, so it is null
-
-	// Only auto tables have the others.
-	Odd          // the value is of another kind than nearly all of its field, so it is null
-	NumberAsText // every column of numbers would hold it; for other numbers, IntegerAsText and FractionAsText say which
+	Odd                         // the value is of another kind than nearly all of its field, so it is null
+	NumberAsText                // every column of numbers would hold it; for other numbers, IntegerAsText and FractionAsText say which
 	LocalTimeAsText
 	ZonedTimeAsText
 	ObjectAsText
@@ -41,7 +39,7 @@ const (
 // AsText reports whether the cause is a number or a boolean in a text column.
 func (c Cause) AsText() bool { return c == IntegerAsText || c == FractionAsText || c == BooleanAsText }
 
-// IsLeftover reports whether an auto table keeps the values with this cause in MisfitsColumn.
+// IsLeftover reports whether a table keeps the values with this cause in MisfitsColumn.
 func (c Cause) IsLeftover() bool {
 	return c == NoColumn || c == LostNumber || c == Unconverted || c == Odd
 }
@@ -121,18 +119,6 @@ func (s *Shredder) Unfilled() []Reason {
 	return slices.DeleteFunc(slices.Clone(s.reasons[:]), func(r Reason) bool { return r == filled })
 }
 
-// Lacking is Unfit without the text that stands for a missing value, such as "N/A". Of two shredders that have split
-// the same record, the one with the lower result holds more of it.
-func (s *Shredder) Lacking() int {
-	n := s.unfit
-	for _, m := range s.misfits {
-		if m.Cause == Missing {
-			n--
-		}
-	}
-	return n
-}
-
 // maxMisfits bounds the list of one record, which can repeat a field any number of times.
 const maxMisfits = 4096
 
@@ -162,10 +148,8 @@ func (s *Shredder) noteNull(c *Column, raw []byte) {
 	var m member
 	m.parse(raw)
 
-	// Kafka Connect writes a database's NaN as a string.
-	isNaN := s.reader.readsEvents() && string(raw) == `"NaN"`
 	switch {
-	case m.missing() && !isNaN:
+	case m.missing() && !s.isDatabaseNaN(raw):
 		s.note(Missing, c.ID, raw)
 	case isNumeric(c.Kind) && jsonscan.IsNumber(m.unquoted().raw):
 		s.noteLostField(LostNumber, c, raw)
@@ -173,6 +157,9 @@ func (s *Shredder) noteNull(c *Column, raw []byte) {
 		s.noteLostField(Unconverted, c, raw)
 	}
 }
+
+// isDatabaseNaN reports whether a value is a database's NaN, which Kafka Connect writes as a string. It is not missing.
+func (s *Shredder) isDatabaseNaN(raw []byte) bool { return s.reader.readsEvents() && string(raw) == `"NaN"` }
 
 // noteLost is noteNull for a value that has a schema. The converter has just lost some of the values in it.
 func (s *Shredder) noteLost(b *columnBinding, from *datafile.Cell, lost int) {
@@ -203,30 +190,6 @@ func (s *Shredder) noteUnheld(c *Column, unheld []autotype.Remark, whole func() 
 func isNumeric(k datafile.Kind) bool {
 	return k == datafile.Int || k == datafile.Long || k == datafile.Float || k == datafile.Double || k == datafile.Decimal
 }
-
-// noteText notes a misfit for a value of plain JSON in a column that is text without a declaration. That is a number or
-// a boolean, which queries will compare as text, or a value such as "free" that keeps a retyped column from having its
-// former type.
-func (s *Shredder) noteText(c *Column, m *member) {
-	switch class := m.class(); {
-	case m.missing():
-	case c.Retyped != nil && class != c.Retyped.class():
-		s.note(ForcesText, c.ID, m.raw)
-		if m.unquoted().kind == kindDouble { // A declaration would convert it.
-			s.note(FractionAsText, c.ID, m.raw)
-		}
-	case class == booleans:
-		s.note(BooleanAsText, c.ID, m.raw)
-	case m.holders.has(kindLong):
-		s.note(IntegerAsText, c.ID, m.raw)
-	case class == numbers:
-		s.note(FractionAsText, c.ID, m.raw)
-	}
-}
-
-// nullIfMissing has the kinds of column that are not widened by text for a missing value, such as "N/A". Such text
-// gives a null cell instead.
-const nullIfMissing = kindSet(1<<kindBool | 1<<kindLong | 1<<kindDouble)
 
 func (m *member) missing() bool {
 	return m.kind == kindString && m.holders != 0 && decode.MeansMissing(m.cell.Bytes)

@@ -3,7 +3,6 @@ package typedcolumns
 import (
 	"fmt"
 	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -62,51 +61,11 @@ func TestMissingValuesChangeNoColumn(t *testing.T) {
 	}
 }
 
-func TestAColumnThatBecomesTextNamesTheRecord(t *testing.T) {
-	for batches, want := range map[string]string{
-		`1 2 | 3 "" "far" "near"`:  "long at 4",
-		`1 2 "far"`:                "long at 2",
-		`"" 1 "far"`:               "long at 2",
-		`"A" "B" 7`:                "",
-		`1 | "2.5"`:                "double at 1",
-		`"far" 1.5 2`:              "double at 0",
-		`1 | 1.5 | 2 true`:         "double at 3",
-		`true | false 1`:           "boolean at 2",
-		`1 | "12"`:                 "long at 1",
-		`1 | {}`:                   "long at 1",
-		`1 | 99999999999999999999`: "long at 1",
-		`1 | 1.5 "NA"`:             "",
-		`{} | "far"`:               "",
-		`"NA" | "ZA"`:              "",
-	} {
-		s, offset := NewEmptySet("", defaultLimits), 0
-		for batch := range strings.SplitSeq(batches, "|") {
-			var lines []string
-			for _, value := range strings.Fields(batch) {
-				lines = append(lines, `{"km":`+value+`}`)
-			}
-			fitLines(t, s, offset, lines...)
-			offset += len(lines)
-		}
-
-		got := ""
-		if r := s.target(field{Value, "km"}).Retyped; r != nil {
-			got = fmt.Sprintf("%s at %d", r.From, r.Offset)
-			if r.Partition != 3 {
-				t.Errorf("%s: partition %d", batches, r.Partition)
-			}
-		}
-		if got != want {
-			t.Errorf("%s: %q, want %q", batches, got, want)
-		}
-	}
-}
-
 func TestASchemaThatMakesANestedFieldTextNamesIt(t *testing.T) {
 	const record = `{"schema":{"type":"struct","fields":[{"field":"home","type":"struct","fields":[{"field":"zip","type":%q}]}]},` +
 		`"payload":{"home":{"zip":%s}}}`
 	s := NewEmptySet("", defaultLimits)
-	s.SetFormat(Format{ValueSchema: true})
+	s.SetFormat(Format{})
 
 	fitLines(t, s, 0, fmt.Sprintf(record, "int32", "1"), fmt.Sprintf(record, "string", `"N1"`))
 
@@ -119,7 +78,7 @@ func TestASchemaThatMakesANestedFieldTextNamesIt(t *testing.T) {
 func TestMisfitsHaveTheirCauses(t *testing.T) {
 	s := NewEmptySet("", Limits{Columns: 4, NameBytes: 10})
 	s.Declare(map[string]string{"day": "date"})
-	fitLines(t, s, 0, `{"note":"","km":1}`, `{"km":2}`, `{"km":"far"}`)
+	fitLines(t, s, 0, `{"note":"x","km":1}`, `{"km":2}`)
 	s.Declare(map[string]string{"day": "date", "seats": "long"})
 
 	for value, want := range map[string]map[Misfit]int64{
@@ -128,9 +87,8 @@ func TestMisfitsHaveTheirCauses(t *testing.T) {
 		`{"day":"soon"}`:                             {{Unconverted, firstID}: 1},
 		`{"day":""}`:                                 {{Missing, firstID}: 1},
 		`{"note":1.5}`:                               {{FractionAsText, firstID + 1}: 1},
-		`{"km":"far"}`:                               {{ForcesText, firstID + 2}: 1},
-		`{"km":2}`:                                   {{IntegerAsText, firstID + 2}: 1},
-		`{"km":"2.5"}`:                               {{ForcesText, firstID + 2}: 1, {FractionAsText, firstID + 2}: 1},
+		`{"km":"far"}`:                               {{Odd, firstID + 2}: 1},
+		`{"km":"2"}`:                                 nil,
 		`{"seats":"2.5"}`:                            {{LostNumber, firstID + 3}: 1},
 		`{"fifth":1}`:                                {{NoColumn, 0}: 1},
 	} {

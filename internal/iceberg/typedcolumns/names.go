@@ -18,17 +18,12 @@ import (
 // reservedPrefix goes before the name of a field that no typed column may have.
 const reservedPrefix = "value_"
 
-var (
-	// icebergNames are those of the partition field and of Iceberg's metadata columns.
-	icebergNames = []string{
-		datafile.PartitionField,
-		"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number",
-		"_change_type", "_change_ordinal", "_commit_snapshot_id",
-	}
-	// engineNames are those of the columns of delete files, and of DuckDB's virtual columns. A table without a prefix
-	// has always avoided them, but engines prefer a real column.
-	engineNames = []string{"file_path", "pos", "filename", "file_row_number", "file_index", "rowid"}
-)
+// icebergNames are those of the partition field and of Iceberg's metadata columns.
+var icebergNames = []string{
+	datafile.PartitionField,
+	"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number",
+	"_change_type", "_change_ordinal", "_commit_snapshot_id",
+}
 
 // reserved reports whether no typed column may have a name.
 func reserved(name string, fixed datafile.Names) bool {
@@ -52,7 +47,7 @@ func (s *Set) plainName(f field) string {
 }
 
 func (s *Set) wantedName(f field) string {
-	return unreserved(cmp.Or(nameFor(f.name, s.auto), wholeNames[f.source]), s.fixed)
+	return unreserved(cmp.Or(ownName(f.name), wholeNames[f.source]), s.fixed)
 }
 
 func unreserved(name string, fixed datafile.Names) string {
@@ -84,7 +79,7 @@ func columnName(name string) string {
 	}, name)
 }
 
-// ownName is the name of a field in an auto table. It replaces only what engines cannot read or quote: control characters,
+// ownName is the name of a field's column. It replaces only what engines cannot read or quote: control characters,
 // quotes, backslashes, and dots, which Iceberg takes for nesting.
 func ownName(name string) string {
 	return strings.Map(func(r rune) rune {
@@ -95,28 +90,34 @@ func ownName(name string) string {
 	}, name)
 }
 
-// WantedName returns the name that the column has unless another column has taken it.
-func (c Column) WantedName() string { return nameFor(c.Field, c.inAuto) }
+// hasReservedPrefix reports whether the column is named like value_offset, because its field's own name was reserved.
+func (c *Column) hasReservedPrefix() bool {
+	showsField := c.Field != "" && (c.Role == Primary || c.Role == Empty)
+	return showsField && strings.HasPrefix(c.Name, reservedPrefix+ownName(c.Field)) && !strings.HasPrefix(c.Field, reservedPrefix)
+}
 
-func nameFor(field string, auto bool) string {
-	if auto {
-		return ownName(field)
+// NameWithoutPrefix returns the name that the column has if Kafka's columns have no prefix.
+func (c Column) NameWithoutPrefix() string { return unreserved(c.Name, datafile.Names{}) }
+
+// PrefixFor returns the prefix of the fixed columns for a table whose topic has chosen none. They keep their names until
+// a field needs one of those.
+func PrefixFor(table *iceberg.Schema) string {
+	prefix := FixedNames(table).Prefix
+	needsName := func(c Column) bool { return c.Role != Retired && Shadowed(c.Field, "") }
+	if prefix == "" && slices.ContainsFunc(NewSet(table, 0, Limits{}).list, needsName) {
+		return topicconfig.AutoPrefix
 	}
-	return columnName(field)
+	return prefix
 }
 
 // WithPrefix returns a table's schema with another prefix of the fixed columns. A field gets its own name if that has
-// become free, and loses it if a fixed column now has it. In an auto table, a field also gets back the characters that
-// the rules of other tables have replaced. Ids, types and positions stay.
+// become free, and loses it if a fixed column now has it. Ids, types and positions stay.
 func WithPrefix(table *iceberg.Schema, prefix string) *iceberg.Schema {
-	before := FixedNames(table)
 	after := &Set{fixed: datafile.Names{Prefix: prefix}, names: map[string]bool{}}
 	freed := map[int]string{} // by column id: the field's own name
 	for _, c := range NewSet(table, 0, Limits{}).list {
-		name := c.WantedName()
-		respelled := c.inAuto && c.Aliases == nil && name != c.Name
-		if c.Role == Primary && (respelled || Shadowed(name, before.Prefix)) {
-			freed[c.ID] = name
+		if c.hasReservedPrefix() {
+			freed[c.ID] = ownName(c.Field)
 		}
 	}
 
@@ -140,13 +141,6 @@ func WithPrefix(table *iceberg.Schema, prefix string) *iceberg.Schema {
 	return iceberg.NewSchemaWithIdentifiers(table.ID, table.IdentifierFieldIDs, fields...)
 }
 
-// NewEmptyAutoSet is NewEmptySet for an auto table.
-func NewEmptyAutoSet(prefix string, limits Limits) *Set {
-	s := NewEmptySet(prefix, limits)
-	s.auto = true
-	return s
-}
-
 // NewEmptySet returns the set of a table that has no typed columns yet. Its Learn and Declare show the names and types
 // that fields will get.
 func NewEmptySet(prefix string, limits Limits) *Set {
@@ -157,20 +151,15 @@ func NewEmptySet(prefix string, limits Limits) *Set {
 
 // Shadowed reports whether a field's name is taken in a table with the given prefix, and would be free with another.
 func Shadowed(field, prefix string) bool {
-	name := strings.ToLower(columnName(field))
-	return datafile.Names{Prefix: prefix}.Has(name) || (prefix == "" && isEngineName(name))
-}
-
-func isEngineName(name string) bool {
-	return slices.Contains(engineNames, strings.ToLower(name))
+	return datafile.Names{Prefix: prefix}.Has(strings.ToLower(ownName(field)))
 }
 
 // ShadowedAdvice is the warning about a topic's Shadowed fields, with both cures.
 func ShadowedAdvice(topic string, fields []string) string {
 	var names, columns []string
 	for _, f := range fields {
-		names = append(names, columnName(f))
-		columns = append(columns, reservedPrefix+columnName(f))
+		names = append(names, ownName(f))
+		columns = append(columns, reservedPrefix+ownName(f))
 	}
 	return ShadowedColumnsAdvice(topic, names, columns)
 }
@@ -179,9 +168,7 @@ func ShadowedAdvice(topic string, fields []string) string {
 // such as offset, and columns are those that they got instead, such as value_offset.
 func ShadowedColumnsAdvice(topic string, names, columns []string) string {
 	problem := "%s means Kafka's column, not the records' field"
-	if slices.ContainsFunc(names, isEngineName) {
-		problem = "the records' fields cannot be named %s"
-	} else if len(names) > 1 {
+	if len(names) > 1 {
 		problem = "%s mean Kafka's columns, not the records' fields"
 	}
 	return fmt.Sprintf("in the table of %s, "+problem+": %s", topic, strings.Join(names, " and "),

@@ -27,12 +27,12 @@ func committed(schema *iceberg.Schema, records ...string) *iceberg.Schema {
 }
 
 func TestAPrefixGivesOldAndNewTablesTheSameNames(t *testing.T) {
-	const record = `{"Value":1,"append-time":2,"k_offset":3,"pos":4,"city":5}`
+	const record = `{"Value":1,"k_offset":3,"pos":4,"city":5,"append.time":2}`
 	old := committed(fixed(), record)
 	for prefix, want := range map[string]string{
-		"":       "partition offset value value_Value value_append_time k_offset value_pos city",
-		"k_":     "k_partition k_offset k_value Value append_time value_k_offset pos city",
-		"value_": "value_partition value_offset value_value Value append_time k_offset pos city",
+		"":       "value_Value k_offset pos city value_append_time partition offset value",
+		"k_":     "Value value_k_offset pos city append_time k_partition k_offset k_value",
+		"value_": "Value k_offset pos city append_time value_partition value_offset value_value",
 	} {
 		renamed := WithPrefix(old, prefix)
 		created := committed(WithPrefix(fixed(), prefix), record)
@@ -48,7 +48,7 @@ func TestAPrefixGivesOldAndNewTablesTheSameNames(t *testing.T) {
 func TestAFieldThatBeginsAsNullKeepsItsPlace(t *testing.T) {
 	schema := committed(fixed(), `{"id":1,"note":null,"never":null,"city":"Oslo"}`, `{"extra":1}`, `{"id":2,"note":"x"}`)
 
-	if got, want := namesIn(schema), "partition offset value id note city extra"; got != want {
+	if got, want := namesIn(schema), "id note never city extra partition offset value"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -40,7 +40,7 @@ func (c *Column) find(name string) destination {
 	if c.path || c.Field == "" {
 		return destination{}
 	}
-	return followPath(&c.Column, namesOf(&c.Column, c.Field).all(), name, c.inAuto)
+	return followPath(&c.Column, namesOf(&c.Column, c.Field).all(), name, true)
 }
 
 // followPath returns the destination of a path that begins with one of a field's names.
@@ -158,9 +158,8 @@ func (s *Set) declareNested(firstNewID int) {
 func (s *Set) applyDeclarations(c *Column) (oldest int) {
 	wanted := map[int]string{}
 	for _, name := range slices.Sorted(maps.Keys(s.declared)) {
-		// Other tables keep the types of their schemas, unless the field cannot have a column of its own.
 		found := c.find(name)
-		if found.field != nil && found.field.ID != c.ID && (s.auto || found.inEntries) {
+		if found.field != nil && found.field.ID != c.ID {
 			wanted[found.field.ID] = s.declared[name]
 		}
 	}

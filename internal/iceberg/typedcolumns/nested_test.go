@@ -103,19 +103,18 @@ func TestAFieldOfASchemaIsDeclaredInPlace(t *testing.T) {
 	items := func(price string) string {
 		return avroRecord(`{"name":"items","type":{"type":"array","items":{"type":"record","name":"I","fields":[` + price + `]}}}`)
 	}
-	inEachTable(t, func(t *testing.T, m *modelTable) {
-		m.format.NestedTypes = true
-		m.add(avroValue(t, &m.registry, items(`{"name":"price","type":"long"}`), 2, 5, 123456789, 0))
-		m.declare("items.price:decimal(10,2)")
-		m.add(avroValue(t, &m.registry, items(`{"name":"price","type":"string"}`), 3, "1.5", "free", "N/A", 0))
-		m.expect("items list<struct<price: decimal(10, 2)>>", `items=[{"price":5.00},{}]`, `items=[{"price":1.50},{},{}]`)
-		if got := m.declaredMisfits(); !slices.Equal(got, []Cause{LostNumber, Unconverted, Missing}) {
-			t.Errorf("the misfits are %v", got)
-		}
+	m := newDefaultsTable(t)
+	m.format.NestedTypes = true
+	m.add(avroValue(t, &m.registry, items(`{"name":"price","type":"long"}`), 2, 5, 123456789, 0))
+	m.declare("items.price:decimal(10,2)")
+	m.add(avroValue(t, &m.registry, items(`{"name":"price","type":"string"}`), 3, "1.5", "free", "N/A", 0))
+	m.expect("items list<struct<price: decimal(10, 2)>>", `items=[{"price":5.00},{}]`, `items=[{"price":1.50},{},{}]`)
+	if got := m.declaredMisfits(); !slices.Equal(got, []Cause{LostNumber, Unconverted, Missing}) {
+		t.Errorf("the misfits are %v", got)
+	}
 
-		m.declare()
-		m.expect("items list<struct<price: string>>", `items=[{"price":"5"},{"price":"123456789"}]`)
-	})
+	m.declare()
+	m.expect("items list<struct<price: string>>", `items=[{"price":"5"},{"price":"123456789"}]`)
 }
 
 func TestAValueThatDoesNotConvertIsALeftover(t *testing.T) {

@@ -190,7 +190,7 @@ func (s *Shredder) columnsFilledFrom(source Source, name string) (positions []in
 		case c.Source != source:
 		case namesOf(&c.Column, c.Field).hasHeld(name), c.path && strings.HasPrefix(c.Field, name+"."):
 			positions = append(positions, position)
-		case s.auto.on && autotype.Fold(c.Field) == autotype.Fold(name):
+		case autotype.Fold(c.Field) == autotype.Fold(name):
 			inOtherCase = append(inOtherCase, position)
 		}
 	}

@@ -12,15 +12,10 @@ const quotedPlaceholder = `"` + placeholder + `"`
 
 func updateOf(body string) string { return `{"op":"u","after":{"id":1,"body":` + body + `}}` }
 
-// inEachEventTable runs a test on a table of change events of either kind.
-func inEachEventTable(t *testing.T, test func(*testing.T, *modelTable)) {
-	for name, m := range map[string]func(testing.TB) *modelTable{"auto": newAutoTable, "debezium": newModelTable} {
-		t.Run(name, func(t *testing.T) {
-			m := m(t)
-			m.format.Debezium, m.format.Paths, m.format.Leftovers = true, true, true
-			test(t, m)
-		})
-	}
+func newEventTable(t *testing.T) *modelTable {
+	m := newAutoTable(t)
+	m.format.Debezium, m.format.Leftovers = true, true
+	return m
 }
 
 // expectOnlyPlaceholders checks that the last row lacks body, and that one placeholder in each named column is all that
@@ -52,35 +47,32 @@ func TestAPlaceholderIsNullAndChangesNoType(t *testing.T) {
 		{`"AA=="`, `"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="`},
 		{`["` + someUUID + `"]`, `["b68a35a7-17ad-35b3-af2a-ae46edb4545a"]`},
 	} {
-		inEachEventTable(t, func(t *testing.T, m *modelTable) {
-			m.add(updateOf(c[0]))
-			before := m.columns()
-			m.add(updateOf(c[1]))
-			m.expect(before)
-			m.expectOnlyPlaceholders("body")
-		})
+		m := newEventTable(t)
+		m.add(updateOf(c[0]))
+		before := m.columns()
+		m.add(updateOf(c[1]))
+		m.expect(before)
+		m.expectOnlyPlaceholders("body")
 	}
 }
 
 func TestAPlaceholderThatComesFirstDecidesNoType(t *testing.T) {
-	inEachEventTable(t, func(t *testing.T, m *modelTable) {
-		m.add(updateOf(quotedPlaceholder))
-		m.expectOnlyPlaceholders("body") // Without a column, its id is 0.
+	m := newEventTable(t)
+	m.add(updateOf(quotedPlaceholder))
+	m.expectOnlyPlaceholders("body") // Without a column, its id is 0.
 
-		m.add(updateOf("12"))
-		if !strings.Contains(m.columns(), "body long") {
-			t.Errorf("the columns are %s", m.columns())
-		}
-	})
+	m.add(updateOf("12"))
+	if !strings.Contains(m.columns(), "body long") {
+		t.Errorf("the columns are %s", m.columns())
+	}
 }
 
 func TestAPlaceholderIsNullInDeclaredColumns(t *testing.T) {
 	for _, typ := range []string{"string", "json", "long"} {
-		inEachEventTable(t, func(t *testing.T, m *modelTable) {
-			m.declared = map[string]string{"body": typ, "body.a": typ}
-			m.add(updateOf(quotedPlaceholder))
-			m.expectOnlyPlaceholders("body", "body_a")
-		})
+		m := newEventTable(t)
+		m.declared = map[string]string{"body": typ, "body.a": typ}
+		m.add(updateOf(quotedPlaceholder))
+		m.expectOnlyPlaceholders("body", "body_a")
 	}
 }
 
@@ -91,13 +83,12 @@ func TestAPlaceholderIsNullInEveryEncoding(t *testing.T) {
 			connectNested("array", "", connectPrimitive("string", "", placeholder)),
 			connectNested("map", "", connectPrimitive("string", "", placeholder), connectPrimitive("string", "", placeholder)),
 		} {
-			inEachEventTable(t, func(t *testing.T, m *modelTable) {
-				m.add(string(encode(t, &m.registry, body.created()).Value))
-				m.expectOnlyPlaceholders("c")
-				if row := m.row(0); row != `_op="c"` {
-					t.Errorf("%s has the row %s", converter, row)
-				}
-			})
+			m := newEventTable(t)
+			m.add(string(encode(t, &m.registry, body.created()).Value))
+			m.expectOnlyPlaceholders("c")
+			if row := m.row(0); row != `_op="c"` {
+				t.Errorf("%s has the row %s", converter, row)
+			}
 		}
 	}
 }
@@ -106,7 +97,7 @@ func TestAPlaceholderIsNullInAPendingColumn(t *testing.T) {
 	s := NewEmptySet("", defaultLimits)
 	s.SetFormat(Format{Debezium: true})
 	fitLines(t, s, 0, updateOf("1"))
-	fitLines(t, s, 1, updateOf(`"text"`))
+	fitLines(t, s, 1, updateOf("1.5"))
 
 	pending := s.Replacements()[0].Pending
 	if got := stored(t, s, nil, &record.Record{Value: []byte(updateOf(quotedPlaceholder))}); strings.Contains(got, "body") {

@@ -18,6 +18,8 @@ type Replacement struct {
 	Converts bool
 	// GainsDefaults means that this does not hold for the nulls in Earlier, which may stand for a default.
 	GainsDefaults bool
+	// KeepsJSON means that the primary column still has every value, as JSON text.
+	KeepsJSON bool
 }
 
 // Replacements lists the fields that have a pending column.
@@ -35,13 +37,32 @@ func (s *Set) Replacements() (list []Replacement) {
 
 		r := Replacement{Name: promoted[i].Name, Pending: c, Earlier: earlierColumns(columns, c.key())}
 		r.GainsDefaults = gainsDefaults(&c, r.Earlier)
-		r.Converts = len(r.Earlier) > 0 && !c.Declared() && !isSpread(columns, r.Earlier[len(r.Earlier)-1])
+		if len(r.Earlier) > 0 && !c.Declared() {
+			primary := r.Earlier[len(r.Earlier)-1]
+			r.Converts = !hasTwin(columns, primary)
+			r.KeepsJSON = r.Converts && r.replacesJSON()
+		}
 		for _, earlier := range r.Earlier {
-			r.Converts = r.Converts && !earlier.Declared() && converts(&earlier.Column, &c.Column)
+			convertible := converts(&earlier.Column, &c.Column) || ParsesTimes(&earlier.Column, &c.Column)
+			r.Converts = r.Converts && !earlier.Declared() && convertible
 		}
 		list = append(list, r)
 	}
 	return list
+}
+
+// replacesJSON reports whether the primary column has JSON text, and the others are for objects or arrays.
+func (r *Replacement) replacesJSON() bool {
+	last := len(r.Earlier) - 1
+	isForOthers := func(c Column) bool { return !c.Kind.Nested() && !c.Undecided }
+	isJSON := r.Earlier[last].kind == kindJSON && !r.Earlier[last].Declared()
+	return isJSON && !isForOthers(r.Pending) && !slices.ContainsFunc(r.Earlier[:last], isForOthers)
+}
+
+// ParsesTimes reports whether a column of dates or times replaces one of text. Each cell of that converts if it is
+// missing, or has the form of autotype.TimePattern.
+func ParsesTimes(from, to *datafile.Column) bool {
+	return from.Kind == datafile.String && !from.Undecided && autotype.HoldsTimes(to.Kind)
 }
 
 // ReplacementsAmong is Replacements for the columns of a set, in any order.
@@ -52,7 +73,7 @@ func ReplacementsAmong(columns []Column) []Replacement {
 
 	s := &Set{
 		fields: map[field][]int{}, names: map[string]bool{}, known: map[field]bool{},
-		fixed: columns[0].fixed, auto: columns[0].inAuto,
+		fixed: columns[0].fixed,
 	}
 	for _, c := range slices.SortedFunc(slices.Values(columns), func(a, b Column) int { return a.ID - b.ID }) {
 		s.insert(c)
@@ -70,15 +91,12 @@ func earlierColumns(columns []Column, f field) (earlier []Column) {
 	return earlier
 }
 
-// isSpread reports whether a primary column shares its values with other columns: with its variants, or with the newer
-// column of a field whose name differs only in case.
-func isSpread(columns []Column, primary Column) bool {
+// hasTwin reports whether a primary column shares its values with the column of a field whose name differs only in case,
+// because the two fields are being split or joined.
+func hasTwin(columns []Column, primary Column) bool {
 	return slices.ContainsFunc(columns, func(c Column) bool {
-		if c.key() == primary.key() {
-			return c.Role == Variant
-		}
-		isTwin := c.Source == primary.Source && autotype.Fold(c.Field) == autotype.Fold(primary.Field)
-		return isTwin && c.IsPending() && primary.Auto()
+		isTwin := c.Source == primary.Source && c.Field != primary.Field && autotype.Fold(c.Field) == autotype.Fold(primary.Field)
+		return isTwin && (c.IsPending() || c.Role == Retired)
 	})
 }
 
@@ -93,7 +111,8 @@ func converts(from, to *datafile.Column) bool {
 	case autotype.IsUndecided(to):
 		return false
 	case from.Kind != to.Kind:
-		isWiderNumber := isNumeric(from.Kind) && isNumeric(to.Kind) && to.Kind != datafile.Int
+		dropsFraction := from.Kind == datafile.Double && to.Kind == datafile.Long
+		isWiderNumber := isNumeric(from.Kind) && isNumeric(to.Kind) && to.Kind != datafile.Int && !dropsFraction
 		return isWiderNumber || (from.Kind == datafile.Date && to.Kind == datafile.LocalTimestamp)
 	case from.Kind == datafile.Struct && splitsField(from.Fields, to.Fields):
 		return false

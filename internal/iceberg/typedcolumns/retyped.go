@@ -21,8 +21,7 @@ type Retyping struct {
 	Path string `json:"path,omitempty"` // as in ".address.zip", if only a nested field has become text
 }
 
-// Retypings has the Retyping of each of a table's columns that has one, by column id. The zero Retyping stands for
-// Column.BeganBlank.
+// Retypings has the Retyping of each of a table's columns that has one, by column id.
 type Retypings map[int]*Retyping
 
 // RetypingsOf returns the retypings that a table with these columns must store. It omits declared columns, whose type
@@ -30,12 +29,8 @@ type Retypings map[int]*Retyping
 func RetypingsOf(columns []Column) Retypings {
 	all := Retypings{}
 	for _, c := range columns {
-		switch {
-		case c.Role == Retired || c.Declared() || (c.Auto() && !c.FromSchema()):
-		case c.Retyped != nil:
+		if c.Retyped != nil && c.FromSchema() && c.Role != Retired && !c.Declared() {
 			all[c.ID] = c.Retyped
-		case c.BeganBlank:
-			all[c.ID] = &Retyping{}
 		}
 	}
 	return all
@@ -45,19 +40,11 @@ func RetypingsOf(columns []Column) Retypings {
 func (s *Set) SetRetypings(all Retypings) {
 	for i := range s.list {
 		c := &s.list[i]
-		switch r := all[c.ID]; {
-		case c.Auto() && !c.FromSchema():
-		case r != nil && r.From == "":
-			c.BeganBlank = true
-		default:
+		if r := all[c.ID]; r != nil && r.From != "" && c.FromSchema() {
 			c.Retyped = r
 		}
 	}
 }
-
-// BeganAsText reports whether a text column got its type from real text, and has never had another. Numbers in it are
-// then probably codes.
-func (c Column) BeganAsText() bool { return c.Retyped == nil && !c.BeganBlank && c.origin == inferred }
 
 // Declarable reports whether a declaration can restore the former type.
 func (r *Retyping) Declarable() bool {
@@ -135,32 +122,4 @@ func declaredName(c *datafile.Column) string {
 		return localTimestampName
 	}
 	return strings.ReplaceAll(icebergType(c).Type(), " ", "")
-}
-
-// class groups the values of plain JSON. Only text holds values of two classes.
-type class uint8
-
-const (
-	others class = iota
-	booleans
-	numbers
-	classes
-)
-
-func (m *member) class() class {
-	switch {
-	case m.holders.has(kindBool):
-		return booleans
-	case m.holders.has(kindLong) || m.holders.has(kindDouble):
-		return numbers
-	}
-	return others
-}
-
-// class returns the class of the values that a column of plain JSON held before it became text.
-func (r *Retyping) class() class {
-	if r.From == kindOf[kindBool].name {
-		return booleans
-	}
-	return numbers
 }

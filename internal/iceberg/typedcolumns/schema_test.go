@@ -146,7 +146,7 @@ func order(prefix []byte) []byte {
 func TestAvroBecomesNestedColumns(t *testing.T) {
 	r := &registry{}
 	in := &record.Record{Value: order(r.add(t, schema.Avro, orderAvro)), Key: avro(r.add(t, schema.Avro, `"long"`), 9)}
-	s := learned(t, newSet(Format{ValueSchema: true, KeySchema: true}), r, in)
+	s := learned(t, newSet(Format{KeySchema: true}), r, in)
 	expect(t, s, r, in, "value_offset int, total decimal(30, 2), at timestamp, id uuid, "+
 		"lines list<struct<sku: string, SKU_2: list<long>>>, tags map<string, date>, "+
 		"either struct<long: long, string: string>, next string, decoded_key long",
@@ -170,7 +170,7 @@ func TestEvolutionKeepsFieldIDs(t *testing.T) {
 		return &record.Record{Value: avro(r.add(t, schema.Avro, user), values...)}
 	}
 	first := version(`{"name":"n","type":"int"}`, 1)
-	s := learned(t, newSet(Format{ValueSchema: true}), r, first)
+	s := learned(t, newSet(Format{}), r, first)
 	second := version(`{"name":"city","type":"string"},{"name":"count","aliases":["n"],"type":"long"}`, "Rome", 1<<40)
 	s = learned(t, s, r, second)
 	third := version(`{"name":"count","type":"long"}`, 3)
@@ -205,7 +205,7 @@ func protoOrder(t testing.TB, r *registry) []byte {
 func TestProtobufBecomesColumns(t *testing.T) {
 	r := &registry{}
 	in := &record.Record{Value: protoOrder(t, r)}
-	s := learned(t, newSet(Format{ValueSchema: true}), r, in)
+	s := learned(t, newSet(Format{}), r, in)
 	const columns = "big decimal(20, 0), zero int, unset string, list list<long>, m map<int, string>, at timestamp, " +
 		"any string, flag boolean, next string, e string"
 	expect(t, s, r, in, columns, `big=18446744073709551615 zero=0 list=[-1,2] m={"4":"{}"} `+
@@ -224,21 +224,18 @@ const orderJSON = `{"day":"2026-01-02","n":"x","user":{"w":[1,2.5]},"m":{"a":tru
 func TestJSONSchemaBecomesColumns(t *testing.T) {
 	r := &registry{}
 	in := &record.Record{Value: append(r.add(t, schema.JSON, orderJSONSchema), orderJSON...)}
-	expect(t, learned(t, newSet(Format{ValueSchema: true}), r, in), r, in,
+	expect(t, learned(t, newSet(Format{}), r, in), r, in,
 		"day date, n long, user struct<w: list<double>>, m map<string, boolean>, next string, any string",
 		`day="2026-01-02" user={"w":[1,2.5]} m={"a":true} next="{\"z\":1}" any="[1]" unfit=1`)
 }
 
 func TestDeclaredPathsDecimalsAndDates(t *testing.T) {
 	s := newSet(Format{})
-	s.Declare(map[string]string{"user.id": "long"}) // as 0.2.0 did
-	s = backfilled(s)
-	s.SetFormat(Format{Paths: true})
 	s.Declare(map[string]string{"user.id": "long", "p": "decimal(6,2)", "q": "decimal_bytes(6,2)", "user.d": "date"})
 	in := &record.Record{Value: []byte(`{"user":{"id":4,"d":"2026-01-02"},"p":1.5e1,"q":"/wA="}`)}
 	expect(t, learned(t, s, nil, in), nil, in,
-		"p decimal(6, 2), q decimal_bytes, user_d date, user_id long, user json",
-		`p=15.00 q=-2.56 user_d="2026-01-02" user_id=4 user="{\"id\":4,\"d\":\"2026-01-02\"}" unfit=0`)
+		"p decimal(6, 2), q decimal_bytes, user_d date, user_id long, user struct<id: long, d: date>",
+		`p=15.00 q=-2.56 user_d="2026-01-02" user_id=4 user={"id":4,"d":"2026-01-02"} unfit=0`)
 }
 
 const connectEvent = `{"schema":{"type":"struct","fields":[{"field":"op","type":"string"},{"field":"after",
@@ -280,7 +277,7 @@ func TestFalseLengthsAndDeepNestingTakeLittleMemory(t *testing.T) {
 		avro(nulls, 1<<60, 0), avro(text, 1<<40), append(append(chain, bytes.Repeat([]byte{2}, 1<<20)...), 0),
 	} {
 		var before, after runtime.MemStats
-		sh := newSet(Format{ValueSchema: true}).Shredder()
+		sh := newSet(Format{}).Shredder()
 		runtime.ReadMemStats(&before)
 		_, _, err := sh.Split(t.Context(), r, &record.Record{Value: value})
 		runtime.ReadMemStats(&after)
@@ -299,6 +296,6 @@ func FuzzRecordsWithSchemas(f *testing.F) {
 	f.Add(fmt.Appendf(nil, connectEvent, `{"op":"c","after":{"at":1,"p":"AQA="}}`), true)
 	f.Fuzz(func(t *testing.T, value []byte, debezium bool) {
 		in := &record.Record{Value: value}
-		stored(t, learned(t, newSet(Format{ValueSchema: true, Debezium: debezium}), r, in), r, in)
+		stored(t, learned(t, newSet(Format{Debezium: debezium}), r, in), r, in)
 	})
 }

@@ -57,7 +57,7 @@ func TestShortNumbersAreReadAsStrconvReadsThem(t *testing.T) {
 			}
 			taken++
 
-			want := m.as(k)
+			want := m.coerce(k)
 			same := got.Int == want.Int
 			if k == kindDouble {
 				same = math.Float64bits(got.Float) == math.Float64bits(want.Float)

@@ -59,10 +59,6 @@ type writerType struct {
 
 // NewShredder returns a shredder for the columns of a file, omitting those that are not Written.
 func NewShredder(all []Column) *Shredder {
-	return newShredder(all, len(all) > 0 && all[0].inAuto)
-}
-
-func newShredder(all []Column, auto bool) *Shredder {
 	columns := Written(all)
 	s := &Shredder{
 		columns: columns, cells: make([]datafile.Cell, len(columns)), types: make([]*decode.Type, len(columns)),
@@ -81,14 +77,11 @@ func newShredder(all []Column, auto bool) *Shredder {
 			s.index(i)
 		}
 	}
-	if auto {
-		s.reader.mostlyPlain = true
-		s.indexAuto(all)
-	}
+	s.indexAuto(all)
 
 	s.leftovers.position = slices.IndexFunc(columns, Column.HoldsLeftovers)
 	if s.leftovers.position != none { // Even without Expect, the fields that have no column must be noted.
-		s.format = Format{Auto: true, Debezium: s.reader.unwraps, KeySchema: s.reader.decodesKeys}
+		s.format = Format{Debezium: s.reader.unwraps, KeySchema: s.reader.decodesKeys}
 	}
 	return s
 }
@@ -97,7 +90,7 @@ func newShredder(all []Column, auto bool) *Shredder {
 func (s *Set) Shredder() *Shredder {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	sh := newShredder(s.list, s.auto)
+	sh := NewShredder(s.list)
 	sh.auto.isFull = s.freeColumns() <= 0
 	sh.auto.hasRoom = s.freeColumns() > s.empties()
 	sh.set, sh.version = s, s.version
@@ -211,12 +204,12 @@ func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	fits = true
 	var hasColumns, counted bool
 
-	if s.readsJSON(p) && s.objects[source] != nil {
+	if p.isPlain() && s.objects[source] != nil {
 		noted := len(s.misfits)
 		n, objectFits, valid := s.putObject(source, p.object, plain)
 		hasColumns = valid && (plain || len(s.objects[source]) > 0)
 		fits = objectFits
-		counted = valid && follows.plain && (plain || p.Type == nil)
+		counted = valid && follows.plain
 		if counted {
 			s.unfit += n
 		} else {
@@ -247,10 +240,6 @@ func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	}
 	return fits
 }
-
-// readsJSON reports whether a part fills columns as plain JSON. In an auto table, one that has a schema does not, or it
-// would fill a column only if other records had added that before.
-func (s *Shredder) readsJSON(p *part) bool { return p.object != nil && (p.Type == nil || !s.auto.on) }
 
 // putDecoded fills the cells of a value that has a schema, and returns how many of its values they lack. It
 // returns false if the value as a whole is lost.

@@ -13,13 +13,10 @@ import (
 type fieldColumns struct {
 	name   string
 	all    []int
-	target int // the column that must hold every value
-	// integers says which Variant column takes integers up to 2^53, which both a long and a double hold. It is the kind
-	// of the field's oldest numeric column.
-	integers kind
-	paths    []int // the columns of declared paths that begin with this member, as user.id does with user
+	target int   // the column that must hold every value
+	paths  []int // the columns of declared paths that begin with this member, as user.id does with user
 	// only enables the shortcuts in putObject. It is the target's kind if the field has just that column, which is
-	// neither a variant nor retyped. Otherwise it is kindTyped.
+	// decided and not retyped. Otherwise it is kindTyped.
 	only kind
 	// times enables another: it is the kind of the field's only column, if that is Auto and has dates or times.
 	times datafile.Kind
@@ -51,15 +48,10 @@ func (s *Shredder) index(position int) {
 	for _, name := range namesOf(&c.Column, c.Field) {
 		f := columnsOf(name)
 		f.all = append(f.all, position)
-		if c.Role != Variant { // a pending column comes after the primary
-			f.target = position
-		}
+		f.target = position // A pending column comes after the primary.
 		f.only = kindTyped
-		if len(f.all) == 1 && c.Role != Variant && c.Retyped == nil && !c.Undecided {
+		if len(f.all) == 1 && c.Retyped == nil && !c.Undecided {
 			f.only = c.kind
-		}
-		if f.integers == 0 && (c.kind == kindLong || c.kind == kindDouble) {
-			f.integers = c.kind
 		}
 	}
 
@@ -79,11 +71,11 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 	misfits := len(s.misfits)
 	s.auto.mayRepeat = false
 	unfit, fits, valid = s.putMembers(source, object, adds, nil)
-	if !s.auto.on || !s.auto.mayRepeat || !valid {
+	if !s.auto.mayRepeat || !valid {
 		return unfit, fits, valid
 	}
 
-	// An auto table takes its types from the counts of misfits, so those of a superseded value must go too.
+	// Types follow from the counts of misfits, so those of a superseded value must go too.
 	superseded := jsonscan.Superseded(object, jsonscan.SkipSpace(object, 0))
 	if superseded == nil {
 		return unfit, fits, valid
@@ -135,7 +127,7 @@ func (s *Shredder) putMembers(source Source, object []byte, adds bool, skipped m
 			}
 			cell := &s.cells[f.target]
 			s.auto.mayRepeat = s.auto.mayRepeat || cell.Valid || cell.Lost
-			if plain && f.only == kindString && !(s.auto.on && autotype.MayBeTime(raw[1:])) {
+			if plain && f.only == kindString && !autotype.MayBeTime(raw[1:]) {
 				cell.Valid = true
 				cell.Bytes = raw[1 : len(raw)-1]
 				continue
@@ -148,7 +140,7 @@ func (s *Shredder) putMembers(source Source, object []byte, adds bool, skipped m
 				continue
 			}
 		}
-		if s.auto.on && (f == nil || len(f.all) == 0) {
+		if f == nil || len(f.all) == 0 {
 			if f != nil {
 				name = []byte(f.name)
 			}
@@ -156,8 +148,7 @@ func (s *Shredder) putMembers(source Source, object []byte, adds bool, skipped m
 			continue
 		}
 		if held, fixed := s.putMember(f, name, raw, adds); !held {
-			getsNoColumn := f == nil && !adds
-			fits = fits && (fixed || getsNoColumn)
+			fits = fits && fixed
 			unfit++
 		}
 	}
@@ -199,7 +190,7 @@ func (s *Shredder) nextField(
 // putMember fills the cells of one JSON member, and reports whether its target holds the value. If not, fixed reports
 // that learning would not help, as with NaN, or with "free" in a declared long. f is nil if the member has no column.
 func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held, fixed bool) {
-	if f != nil && len(f.all) == 1 && s.auto.plans[f.target] != nil { // the usual case in an auto table
+	if f != nil && len(f.all) == 1 && s.auto.plans[f.target] != nil { // the usual case
 		s.putAuto(f.target, raw)
 		return s.noteRemarks(f.target, raw, s.auto.reader.Remarks)
 	}
@@ -207,8 +198,8 @@ func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held
 	var m member
 	m.parse(raw)
 	if f == nil || len(f.all) == 0 {
-		// An auto table also notes a value that no column holds, such as Infinity, in case its field gets a column later.
-		isValue := m.holders != 0 || (s.auto.on && !m.null() && !autotype.IsNaN(raw))
+		// A value that no column holds, such as Infinity, is noted too, in case its field gets a column later.
+		isValue := m.holders != 0 || (!m.null() && !autotype.IsNaN(raw))
 		if adds && isValue {
 			s.noteWholeField(Misfit{Cause: NoColumn}, name, raw)
 		}
@@ -222,7 +213,7 @@ func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held
 		case s.types[i] != nil:
 			s.converter.arena.ReadJSON(s.types[i], raw, &s.cells[i])
 		default:
-			s.cells[i] = f.cell(&s.columns[i], &m)
+			s.cells[i] = m.coerce(s.columns[i].kind)
 		}
 	}
 
@@ -234,9 +225,7 @@ func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held
 		return false, false
 	case !s.cells[f.target].Valid:
 		s.noteNull(c, raw)
-		return false, m.holders == 0 || c.staysFor(&m)
-	case c.kind == kindString && !c.fixedType():
-		s.noteText(c, &m)
+		return false, true
 	}
 	return true, true
 }
@@ -256,21 +245,4 @@ func (s *Shredder) putPaths(f *fieldColumns, raw []byte) (unfit int) {
 func (s *Shredder) putCoerced(position int, raw []byte) bool {
 	rule := coercion{s.columns[position].kind, s.types[position]}
 	return rule.read(&s.converter.arena, raw, &s.cells[position])
-}
-
-// cell returns a member's cell for one of its field's columns. A Variant takes only the values of its own kind.
-func (f *fieldColumns) cell(c *Column, m *member) datafile.Cell {
-	if c.fixedType() {
-		return m.coerce(c.kind)
-	}
-	if c.Role == Variant {
-		k := m.kind
-		if m.smallInteger() {
-			k = f.integers
-		}
-		if k != c.kind {
-			return datafile.Cell{}
-		}
-	}
-	return m.as(c.kind)
 }

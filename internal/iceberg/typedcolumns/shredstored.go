@@ -83,7 +83,7 @@ func (c *carrier) fill(cells []datafile.Cell) {
 		switch column := &c.to.columns[carried.position]; {
 		case original != none && column.Auto() && !column.FromSchema():
 			c.readAgain(carried, c.stored.columns[original].jsonOf(&cells[original]))
-		case !isOriginal && column.Role != Variant:
+		case !isOriginal:
 			c.derive(carried, original, cells)
 		}
 
@@ -160,25 +160,14 @@ func epochJSON(k kind, micros int64) []byte {
 	return append(strconv.AppendInt(nil, micros, 10), exponents[k]...)
 }
 
-// putJSON fills a cell as plain JSON does, and has the set widen a column that cannot hold it.
+// putJSON fills the cell of a column whose type is fixed, as plain JSON does.
 func (c *carrier) putJSON(carried *carriedColumn, raw []byte) {
 	s := c.to
-	column := &s.columns[carried.position]
 	noted := len(s.misfits)
-	held, fixed := s.putMember(&fieldColumns{all: []int{carried.position}, target: carried.position}, nil, raw, false)
+	s.putMember(&fieldColumns{all: []int{carried.position}, target: carried.position}, nil, raw, false)
 	if !carried.target {
 		s.forgetMisfits(noted)
-		return
 	}
-	if held || fixed || s.set == nil {
-		return
-	}
-
-	var m member
-	m.parse(raw)
-	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
-	s.set.meet(newNeed(column.key(), &m, s.at))
 }
 
 // convert fills a cell from the row's original cell, as if the original column's type were the type of a writer.

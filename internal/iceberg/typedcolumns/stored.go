@@ -189,12 +189,12 @@ func (c *Column) jsonOf(cell *datafile.Cell) []byte {
 			return raw
 		}
 	}
-	return cellJSON(&c.Column, cell, c.inAuto)
+	return cellJSON(&c.Column, cell)
 }
 
-// cellJSON returns a cell as JSON. With omitsNulls, a struct has no member for a null field, so that it gives the right
+// cellJSON returns a cell as JSON. A struct has no member for a null field, so that it gives the right
 // keys once it has become a map.
-func cellJSON(c *datafile.Column, cell *datafile.Cell, omitsNulls bool) []byte {
+func cellJSON(c *datafile.Column, cell *datafile.Cell) []byte {
 	if !cell.Valid || !c.Kind.Nested() {
 		return primitiveValue(c, cell).AppendJSON(nil)
 	}
@@ -207,16 +207,16 @@ func cellJSON(c *datafile.Column, cell *datafile.Cell, omitsNulls bool) []byte {
 	for i := range cell.Items {
 		field, item := &c.Fields[i%len(c.Fields)], &cell.Items[i]
 		switch {
-		case c.Kind == datafile.Struct && omitsNulls && !item.Valid:
+		case c.Kind == datafile.Struct && !item.Valid:
 		case c.Kind == datafile.Struct:
-			dst = appendMember(dst, namesOf(field, field.Name), cellJSON(field, item, omitsNulls))
+			dst = appendMember(dst, namesOf(field, field.Name), cellJSON(field, item))
 		case c.Kind == datafile.List:
-			dst = append(separate(dst), cellJSON(field, item, omitsNulls)...)
+			dst = append(separate(dst), cellJSON(field, item)...)
 		case i%2 == 0:
 			key, _ := primitiveValue(field, item).Text(nil)
 			dst = appendName(dst, key.Bytes)
 		default:
-			dst = append(dst, cellJSON(field, item, omitsNulls)...)
+			dst = append(dst, cellJSON(field, item)...)
 		}
 	}
 	return append(dst, brackets[1])

@@ -16,8 +16,8 @@ type Reason uint8
 const (
 	filled        Reason = iota
 	NotJSON              // the value is not a JSON object
-	UnreadSchema         // the value names a schema, but the topic expects plain JSON
-	NoSchema             // the value names no schema
+	UnreadSchema         // only in files that await their conversion: the value names a schema, which was not read
+	NoSchema             // likewise: the value names no schema, and was not read as JSON
 	UnknownSchema        // the registry does not have the value's schema
 	Mismatch             // the value does not match its schema, or exceeds a limit
 	NotChange            // the value is not a change event
@@ -51,7 +51,7 @@ const (
 	// EntriesRevision is the first one whose files have every field below their columns' lists and maps, and that
 	// stores Misfits.LastField. It changed no cells.
 	EntriesRevision = 4
-	// ExactRevision is the first one that converts quoted values in an auto table, counts Misfits.Spelled, keeps the
+	// ExactRevision is the first one that converts quoted values, counts Misfits.Spelled, keeps the
 	// values that do not fit in MisfitsColumn, and has null for Debezium's placeholder. See also Column.ConvertsMore.
 	ExactRevision = 5
 	// Revision is that of new files.
@@ -122,14 +122,11 @@ func (s *Shredder) Count(t *Tally) {
 			t.Misfits.LastField = max(s.lastID, datafile.HeaderValueID)
 		}
 	}
-	if s.auto.on {
-		s.countHeld(&t.Misfits)
-	}
+	s.countHeld(&t.Misfits)
 }
 
 // whyUnfilled explains a part that has filled no column although the format wants columns for it.
 func (s *Shredder) whyUnfilled(source Source, p *part) Reason {
-	_, decoded := s.format.adds(source)
 	hasSubject := s.reader.decoding.versionsOf(source).Name != ""
 	switch o := p.outcome; {
 	case source == Key && o.Ambiguous:
@@ -142,10 +139,6 @@ func (s *Shredder) whyUnfilled(source Source, p *part) Reason {
 		return KeyUnknownSchema
 	case source == Key:
 		return KeyMismatch
-	case !decoded && o.Named:
-		return UnreadSchema
-	case !decoded:
-		return NotJSON
 	case s.reader.parts[Operation].Type != nil && source == Row:
 		return NoRow
 	case o.Ambiguous:
@@ -160,8 +153,6 @@ func (s *Shredder) whyUnfilled(source Source, p *part) Reason {
 		return NotChange
 	case o.Named:
 		return Mismatch
-	case s.format.Auto:
-		return NotJSON
 	}
-	return NoSchema
+	return NotJSON
 }

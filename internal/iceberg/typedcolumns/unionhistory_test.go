@@ -189,7 +189,7 @@ func TestEachFieldHasExactlyOneColumnInRandomHistoriesOfUnions(t *testing.T) {
 func checkUnionHistory(t *testing.T, place string, seed uint64) {
 	e := &unionEvolution{random: rand.New(rand.NewPCG(seed, 51)), unused: slices.Clone(promotions)}
 	e.add()
-	s, set := &subject{}, newSet(Format{ValueSchema: true})
+	s, set := &subject{}, newSet(Format{})
 
 	var records, written []unionRecord
 	var canGrow []bool // by record: columns that begin with it can take further branches

@@ -71,7 +71,7 @@ func TestAColumnKeepsItsShapeWhenAUnionChanges(t *testing.T) {
 		for _, purged := range []bool{false, !c.needsHistory} {
 			s := &subject{}
 			first := &record.Record{Value: avro(fieldVersion(t, s, c.first.typ), c.first.datum...)}
-			set := s.commit(t, newSet(Format{ValueSchema: true}), first)
+			set := s.commit(t, newSet(Format{}), first)
 
 			s.purged = map[int32]bool{0: purged}
 			second := &record.Record{Value: avro(fieldVersion(t, s, c.second.typ), c.second.datum...)}
@@ -88,7 +88,7 @@ func TestAColumnKeepsItsShapeWhenAUnionChanges(t *testing.T) {
 
 func TestDeclaredColumnsFollowARecordIntoAUnion(t *testing.T) {
 	sale := avroRecord(`{"name":"n","type":"string"},{"name":"card","type":` + cardAvro + `}`)
-	s, set := &subject{}, newSet(Format{ValueSchema: true, Paths: true})
+	s, set := &subject{}, newSet(Format{})
 	set.Declare(map[string]string{"n": "decimal(3,1)", "card.issuer": "string"})
 	set = s.commit(t, set, &record.Record{Value: avro(s.add(t, schema.Avro, sale), "1", "a")})
 

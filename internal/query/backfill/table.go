@@ -37,6 +37,16 @@ type field struct {
 	columns []typedcolumns.Column // that have its values, newest first
 	// converts means that the columns together have all of its values. The first then has the new type.
 	converts bool
+	// keepsJSON means that the last column has all of its values as JSON text, which queries read until the backfill ends.
+	keepsJSON bool
+}
+
+// shown returns the column whose type queries see.
+func (f *field) shown() typedcolumns.Column {
+	if f.keepsJSON {
+		return f.columns[len(f.columns)-1]
+	}
+	return f.columns[0]
 }
 
 // Parse takes the catalog's response to the loading of a table. It returns nil if the table awaits no backfill.
@@ -69,9 +79,10 @@ func Parse(response []byte) (*Table, error) {
 func lackingFields(set *typedcolumns.Set, incomplete []int) (fields []field) {
 	isIncomplete := func(c typedcolumns.Column) bool { return slices.Contains(incomplete, c.ID) }
 	for _, r := range set.Replacements() {
+		isComplete := !slices.ContainsFunc(r.Earlier, isIncomplete)
 		fields = append(fields, field{
 			name: r.Name, columns: slices.Insert(r.Earlier, 0, r.Pending),
-			converts: r.Converts && !slices.ContainsFunc(r.Earlier, isIncomplete),
+			converts: r.Converts && isComplete, keepsJSON: r.KeepsJSON && isComplete,
 		})
 	}
 
@@ -109,7 +120,7 @@ func (t *Table) eachColumn(visit func(c iceberg.NestedField, f *field)) {
 func (t *Table) Fields() (fields []iceberg.NestedField) {
 	t.eachColumn(func(c iceberg.NestedField, f *field) {
 		if f != nil {
-			c.Name, c.Type = f.name, f.columns[0].Type()
+			c.Name, c.Type = f.name, f.shown().Type()
 		}
 		fields = append(fields, c)
 	})
@@ -124,7 +135,9 @@ func (t *Table) GuardedResponse() ([]byte, error) {
 // Guarded lists the columns that the guarded metadata refuses.
 func (t *Table) Guarded() (names []string) {
 	for _, f := range t.fields {
-		names = append(names, f.name)
+		if !f.keepsJSON {
+			names = append(names, f.name)
+		}
 	}
 	return names
 }
@@ -132,7 +145,7 @@ func (t *Table) Guarded() (names []string) {
 // Unreadable lists the columns that the view refuses too.
 func (t *Table) Unreadable() (names []string) {
 	for _, f := range t.fields {
-		if !f.converts {
+		if !f.converts && !f.keepsJSON {
 			names = append(names, f.name)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
@@ -30,15 +32,36 @@ func column(name string) string { return "t." + sqltext.Identifier(name) }
 func (t *Table) expression(f *field) string {
 	newest := f.columns[0]
 	asNewest := func(value string) string { return fmt.Sprintf("cast_to_type(%s, %s)", value, column(newest.Name)) }
-	if !f.converts {
-		return asNewest("error(" + sqltext.Literal(t.Explain(f.name)) + ")")
+	refusal := "error(" + sqltext.Literal(t.Explain(f.name)) + ")"
+	switch {
+	case f.keepsJSON:
+		return column(f.shown().Name)
+	case !f.converts:
+		return asNewest(refusal)
 	}
 
 	values := []string{column(newest.Name)}
 	for _, earlier := range f.columns[1:] {
-		values = append(values, asNewest(castable(column(earlier.Name), &earlier.Column, &newest.Column, 0)))
+		value := column(earlier.Name)
+		if typedcolumns.ParsesTimes(&earlier.Column, &newest.Column) {
+			value = timeText(value, newest.Kind, refusal)
+		} else {
+			value = castable(value, &earlier.Column, &newest.Column, 0)
+		}
+		values = append(values, asNewest(value))
 	}
 	return "coalesce(" + strings.Join(values, ", ") + ")"
+}
+
+// timeText returns text if it is a time that a kind of column holds, null if it is missing, and otherwise the refusal.
+func timeText(value string, kind datafile.Kind, refusal string) string {
+	var missing []string
+	for _, spelling := range decode.MissingSpellings() {
+		missing = append(missing, sqltext.Literal(spelling))
+	}
+
+	return fmt.Sprintf("CASE WHEN regexp_full_match(%s, %s) THEN %[1]s WHEN lower(trim(%[1]s)) NOT IN (%[3]s) THEN %[4]s END",
+		value, sqltext.Literal(autotype.TimePattern(kind)), strings.Join(missing, ", "), refusal)
 }
 
 // castable returns a value of one type in a form that DuckDB can cast to another. A cast widens numbers and adds fields.

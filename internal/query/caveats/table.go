@@ -14,7 +14,6 @@ import (
 // table is a copied or live table as one query sees it.
 type table struct {
 	*tables.Table
-	topic   string
 	columns []typedcolumns.Column // the primary ones
 	files   []file                // those that korvet wrote, oldest first
 	listed  *manifest.Files
@@ -28,8 +27,8 @@ type file struct {
 	runs []overlay.Run // nil unless it belongs to the tail
 }
 
-func newTable(stored *tables.Table, s *tables.State, files *manifest.Files, view *overlay.Difference) *table {
-	t := &table{Table: stored, topic: s.Property(tables.TopicProperty), listed: files, view: view}
+func newTable(stored *tables.Table, files *manifest.Files, view *overlay.Difference) *table {
+	t := &table{Table: stored, listed: files, view: view}
 	for _, c := range view.Columns {
 		if c.Role == typedcolumns.Primary {
 			t.columns = append(t.columns, c)
@@ -48,30 +47,6 @@ func newTable(stored *tables.Table, s *tables.State, files *manifest.Files, view
 	return t
 }
 
-// basisAt describes the table, whose schema has an id.
-func (t *table) basisAt(schema int) basis {
-	b := basis{schema: schema}
-	for _, f := range t.files {
-		b.rows += f.Rows
-	}
-	for _, c := range t.columns {
-		if mayHoldTimes(c) && t.newestWith(c) >= 0 {
-			b.filled++
-		}
-	}
-	return b
-}
-
-// newestWith returns the index of the newest file that has a column, or -1.
-func (t *table) newestWith(c typedcolumns.Column) int {
-	for i, f := range slices.Backward(t.files) {
-		if f.has(c) {
-			return i
-		}
-	}
-	return -1
-}
-
 // has reports whether the file has a column. Manifests count only the primitive fields within a nested one.
 func (f file) has(c typedcolumns.Column) bool {
 	leaf := &c.Column
@@ -79,15 +54,4 @@ func (f file) has(c typedcolumns.Column) bool {
 		leaf = &leaf.Fields[0]
 	}
 	return f.Counts(leaf.ID)
-}
-
-// spread returns up to n of the files, evenly spaced and with the oldest and the newest.
-func (t *table) spread(n int) (list []file) {
-	if len(t.files) <= n {
-		return t.files
-	}
-	for i := range n {
-		list = append(list, t.files[i*(len(t.files)-1)/(n-1)])
-	}
-	return list
 }

@@ -39,7 +39,6 @@ type loadedTable struct {
 	name, topic string
 	properties  map[string]string
 	schema      *iceberg.Schema
-	auto        bool
 	fixed       datafile.Names
 	columns     []typedcolumns.Column // the primary ones
 
@@ -54,7 +53,7 @@ func (w *Tables) Warnings(name string, response []byte) []string {
 	if t == nil {
 		return nil // DuckDB reports a malformed response.
 	}
-	return slices.Concat(w.aboutNames(t), w.aboutTwins(t), w.aboutValues(t), w.aboutZone(t))
+	return slices.Concat(w.aboutNames(t), w.aboutValues(t), w.aboutZone(t))
 }
 
 // load returns nil for a malformed response.
@@ -65,7 +64,6 @@ func (w *Tables) load(name string, response []byte) *loadedTable {
 	}
 
 	t := &loadedTable{name: name, topic: loaded.Topic, properties: loaded.Properties, schema: loaded.Schema}
-	t.auto = typedcolumns.IsAuto(t.schema)
 	t.fixed = typedcolumns.FixedNames(t.schema)
 	t.columns = typedcolumns.NewSet(t.schema, 0, typedcolumns.Limits{}).Columns()
 	t.columns = slices.DeleteFunc(t.columns, func(c typedcolumns.Column) bool { return c.Role != typedcolumns.Primary })

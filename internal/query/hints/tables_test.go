@@ -70,48 +70,6 @@ func notice(reason, column string) notices.Notice {
 	return notices.Notice{Reason: reason, Column: column, Message: "a problem", Fix: "its cure"}
 }
 
-func TestTimesAsTextWarnWhereTheyAreTreatedAsTimes(t *testing.T) {
-	table := response(t, "", `{"at_":"x","n":1}`, notice(notices.TimesAsText, "at_"))
-	warned := append(where(
-		"at_ >= '2026-03-01 18:00:00'", "'2026-03-01'<t.at_", `"AT_" NOT BETWEEN 'a' AND 'b'`, "at_ < now() - INTERVAL 1 DAY",
-		"at_ = '2026-03-01 18:00'", "at_ IN ('2026-03-01')", "year(at_) = 2026", "extract(hour FROM at_) = 1",
-		"now() - at_ > INTERVAL 1 DAY", "(at_) > 'a'", "n IS DISTINCT FROM 1 AND korvet.t.at_ > 'a'",
-	),
-		"SELECT date_trunc('hour', at_) FROM korvet.t", "SELECT n FROM t GROUP BY n HAVING max(at_) > '2026'",
-		"FROM u JOIN t AS x ON x.at_ > u.b", "FROM u, t x WHERE x.at_ > 'a'", "FROM x: t WHERE x.at_ > 'a'",
-		"WITH c AS (FROM t) FROM c WHERE c.at_ > 'a'", "FROM (FROM t) s WHERE s.at_ > 'a'",
-		"CREATE TEMP VIEW v AS FROM t; FROM v WHERE at_ > 'a'", "SELECT at_::DATE AS at_ FROM t WHERE at_ > 'a'",
-	)
-	silent := append(where(
-		"at_::TIMESTAMPTZ >= '2026-03-01 18:00:00Z'", "'2026-03-01' < CAST(at_ AS DATE)", "at_ IS NULL", "at_ <> ''",
-		"at_ LIKE '2026-03%'", "n > 1 -- at_ > 'a'", "n = 'at_ > 1'", "length(at_) > 3", "year(at_::DATE) = 2026",
-	),
-		"FROM t", "SELECT at_, min(at_) FROM t ORDER BY at_", "FROM t JOIN u ON t.n = u.n WHERE u.at_ > 'a'",
-		"FROM t; FROM u WHERE at_ > 'a'", "WITH c AS (SELECT at_::DATE AS at_ FROM t) FROM c WHERE at_ > 'a'",
-		"CREATE TEMP VIEW v AS SELECT at_::DATE at_ FROM t; FROM v WHERE at_ > 'a'", "SELECT t FROM u WHERE at_ > 'a'",
-	)
-	expect(t, table, "in the table of T, a problem: its cure", warned, silent)
-}
-
-func TestSortingWarnsOnlyIfTheTextHasAnotherOrder(t *testing.T) {
-	expect(t, response(t, "", `{"a":"x"}`, notice(notices.UnsortedTimes, "a")), "its cure",
-		[]string{"FROM t ORDER BY a DESC", "SELECT max(a) FROM t", "SELECT arg_max(n, a) FROM t", "SELECT rank() OVER (ORDER BY n, a) FROM t"},
-		[]string{"SELECT a FROM t GROUP BY a", "FROM t ORDER BY a::DATE", "SELECT arg_max(a, n) FROM t", "SELECT a::DATE AS a FROM t ORDER BY a"})
-}
-
-func TestDatesAsTextCompareCorrectlyWithWholeDates(t *testing.T) {
-	expect(t, response(t, "", `{"d":"x"}`, notice(notices.DatesAsText, "d")), "its cure",
-		where("d >= '2026-3-1'", "d BETWEEN '2026-03-01' AND '2026-03-02 12:00'", "d > DATE '2026-03-01'", "month(d) = 3"),
-		where("d >= '2026-03-01'", "d BETWEEN '2026-03-01' AND '2026-03-31'", "d = '2026-03-01'", "d::DATE > '2026-3-1'"))
-}
-
-func TestTwinsWarnUntilAllAreNamed(t *testing.T) {
-	expect(t, response(t, "", `{"Amount":1,"amount":2,"n":1,"n_2":2}`),
-		"write coalesce(Amount, amount_2), or join them with 'korvet tables convert T'",
-		[]string{"SELECT sum(amount) FROM t", "SELECT amount_2 FROM t"},
-		[]string{"SELECT sum(coalesce(amount, amount_2)) FROM t", "FROM t", "SELECT sum(n) AS amount FROM t"})
-}
-
 func TestTheZoneIsNamedIfTheResultDependsOnIt(t *testing.T) {
 	warned := append(where(
 		"timestamp >= '2026-03-01'", "timestamp BETWEEN '2026-03-01 00:00:00Z' AND '2026-03-01 18:00'",
@@ -128,8 +86,22 @@ func TestTheZoneIsNamedIfTheResultDependsOnIt(t *testing.T) {
 	expect(t, response(t, "", `{"a":"x"}`), "the zone", warned, silent)
 }
 
+func TestAColumnIsFollowedThroughAliasesAndViews(t *testing.T) {
+	const local = " > '2026-03-01'"
+	warned := []string{
+		"FROM u JOIN t AS x ON x.timestamp" + local, "FROM u, t x WHERE x.timestamp" + local, "FROM x: t WHERE x.timestamp" + local,
+		"WITH c AS (FROM t) FROM c WHERE c.timestamp" + local, "FROM (FROM t) s WHERE s.timestamp" + local,
+		"CREATE TEMP VIEW v AS FROM t; FROM v WHERE timestamp" + local, "FROM korvet.t WHERE korvet.t.timestamp" + local,
+	}
+	silent := []string{
+		"FROM t JOIN u ON t.n = u.n WHERE u.timestamp" + local, "FROM t; FROM u WHERE timestamp" + local,
+		"WITH c AS (SELECT n AS timestamp FROM t) FROM c WHERE timestamp" + local, "FROM t -- WHERE timestamp" + local,
+	}
+	expect(t, response(t, "", `{"n":1}`), "the zone", warned, silent)
+}
+
 func TestAWarningIsGivenOnce(t *testing.T) {
-	tables, table := tablesFor("SELECT a, timestamp::DATE FROM t"), response(t, "", `{"a":1,"A":2}`)
+	tables, table := tablesFor("SELECT a, timestamp::DATE FROM t"), response(t, "", `{"a":1}`, notice("no_column", "a"))
 	first, second := tables.Warnings("t", table), tables.Warnings("t", table)
 	if len(first) != 2 || len(second) != 0 {
 		t.Errorf("got %q, and then %q", first, second)

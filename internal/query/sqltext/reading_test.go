@@ -17,7 +17,6 @@ func TestAUseHasWhatSurroundsTheColumn(t *testing.T) {
 		"date_trunc('Day', c)":                   {Function: "date_trunc", Unit: "day"},
 		"max(c)::DATE":                           {Function: "max", Next: &Use{Cast: "date", Next: &Use{}}},
 		"CAST(c AS TIMESTAMP WITH TIME ZONE)":    {Cast: "timestamptz", Next: &Use{}},
-		"list(a ORDER BY c DESC)":                {Sorted: true},
 	} {
 		got := Read("SELECT " + expression + " FROM t").Reading("T").Uses("C")
 		if !reflect.DeepEqual(got, []Use{want}) {

@@ -10,7 +10,6 @@ type Use struct {
 	// Operator stands directly before or after the column, as >=, ->> or between do. Operands are on its other side.
 	Operator string
 	Operands []Operand
-	Sorted   bool // the column is a key of ORDER BY
 	// Qualified means that the name of a table comes before the column's.
 	Qualified bool
 	// Next is the use of the result, if that is the cast column or one of its values, as with max. It may be nil.
@@ -77,7 +76,6 @@ func (o *outline) useOf(first, last, chain int) Use {
 		}
 	default:
 		use.Operator, use.Operands = tokens.operation(first, last)
-		use.Sorted = use.Operator == "" && o.places[first].clause == "order" && before.is("by ,")
 	}
 	return use
 }

@@ -62,10 +62,10 @@ func (j *job) commitColumns(ctx context.Context, set *typedcolumns.Set) error {
 	return err
 }
 
-// review changes the types of an auto table if its counts call for that, and then returns errNewColumns.
+// review changes the table's types if its counts call for that, and then returns errNewColumns.
 func (j *job) review(ctx context.Context) error {
 	t := j.tail
-	if !t.columns.Auto() || t.awaitsBackfill || t.view != nil {
+	if t.columns == nil || t.awaitsBackfill || t.view != nil {
 		return nil
 	}
 
@@ -153,7 +153,7 @@ func (j *job) completeRows(ctx context.Context, columns []typedcolumns.Column) (
 	}
 
 	var lacking bool
-	if len(columns) > 0 || j.base.Decoding.Generation > 0 || j.base.Auto() {
+	if len(columns) > 0 || j.base.Decoding.Generation > 0 || j.base.Typed() {
 		lacking, t.unfilled, err = t.overlay.LacksValues(ctx, j.format())
 		if err != nil {
 			return err

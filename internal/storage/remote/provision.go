@@ -123,7 +123,7 @@ func (p *Provisioner) create(ctx context.Context, topic *metadata.Topic) error {
 	table := p.tier.Table(entry)
 	err = CreateTable(ctx, table, topic)
 	_, hasPrefix := topic.Config.ColumnPrefix()
-	changesColumns := hasPrefix || typedcolumns.Format(topic.Config.ColumnFormat()).Decodes()
+	changesColumns := hasPrefix || topic.Config.RemoteTypedColumns
 	if err != nil || !changesColumns {
 		return err
 	}

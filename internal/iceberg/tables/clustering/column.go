@@ -93,6 +93,9 @@ func findRoot(columns []typedcolumns.Column, name string) *typedcolumns.Column {
 		})
 	}
 
+	if i < 0 { // The name may be from the time when Kafka's columns had no prefix.
+		i = slices.IndexFunc(columns, func(c typedcolumns.Column) bool { return strings.EqualFold(c.NameWithoutPrefix(), name) })
+	}
 	if i < 0 {
 		return nil
 	}

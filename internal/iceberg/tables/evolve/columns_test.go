@@ -74,31 +74,25 @@ func TestATableIsSmallAlthoughItsSummaryHasNoTotals(t *testing.T) {
 	}
 }
 
-// Version 0.5.0 wrote no columns once the format was raw, and did not widen them once it was another one.
+// Version 0.5.0 wrote no columns once the format was raw.
 func TestColumnsThatAChangedFormatLeftIncompleteAreFilled(t *testing.T) {
-	for _, format := range []typedcolumns.Format{{RawValues: true}, {ValueSchema: true}} {
-		tb := tabletest.NewTable(t)
-		tabletest.AppendValues(t, tb, 0, `{"price":10}`)
-		set := tabletest.State(t, tb).Columns(tabletest.Limits)
-		id := set.Columns()[0].ID
-		tally := &typedcolumns.Tally{Format: format}
-		if format.RawValues {
-			set, tally = nil, nil
-		}
-		appendWithTally(t, tb, tabletest.PutValues(t, tb, 1, 0, set, `{"price":0.5}`), tally)
+	format := typedcolumns.Format{RawValues: true}
+	tb := tabletest.NewTable(t)
+	tabletest.AppendValues(t, tb, 0, `{"price":10}`)
+	id := tabletest.State(t, tb).Columns(tabletest.Limits).Columns()[0].ID
+	appendWithTally(t, tb, tabletest.PutValues(t, tb, 1, 0, nil, `{"price":0.5}`), nil)
 
-		if _, incomplete := tables.LacksValues(tabletest.CurrentFiles(t, tb), tabletest.State(t, tb),
-			format); !incomplete[id] {
-			t.Errorf("%+v: the column looks complete", format)
-		}
-		r := tabletest.RepairRules()
-		r.Format = format
-		r.MaxBytes = 1 << 20
-		tabletest.MustMerge(t, tb, r)
-		tabletest.ExpectColumn(t, tb, "price", "double 10 0.5")
-		if lacks, _ := tables.LacksValues(tabletest.CurrentFiles(t, tb), tabletest.State(t, tb), format); lacks {
-			t.Errorf("%+v: the column stays incomplete", format)
-		}
+	if _, incomplete := tables.LacksValues(tabletest.CurrentFiles(t, tb), tabletest.State(t, tb), format); !incomplete[id] {
+		t.Error("the column looks complete")
+	}
+
+	r := tabletest.RepairRules()
+	r.Format = format
+	r.MaxBytes = 1 << 20
+	tabletest.MustMerge(t, tb, r)
+	tabletest.ExpectColumn(t, tb, "price", "double 10 0.5")
+	if lacks, _ := tables.LacksValues(tabletest.CurrentFiles(t, tb), tabletest.State(t, tb), format); lacks {
+		t.Error("the column stays incomplete")
 	}
 }
 

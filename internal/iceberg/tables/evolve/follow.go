@@ -75,7 +75,7 @@ func expectedUpdates(
 	ctx context.Context, s *tables.State, registry schema.Subjects, topic TopicSettings, decoding typedcolumns.Decoding,
 ) ([]table.Update, error) {
 	format := typedcolumns.Format(topic.Config.ColumnFormat())
-	awaitsRecords := s.Snapshot() == 0 && format.Decodes()
+	awaitsRecords := s.Snapshot() == 0 && format.AddsColumns()
 	if !awaitsRecords && !typedcolumns.HasExpected(s.Schema()) {
 		return nil, nil
 	}

@@ -14,18 +14,21 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
-// ApplyPrefix renames the table's columns if its topic has chosen another prefix, and makes it an auto table if the topic
-// asks for that. It rewrites manifests, but no data file. Any process may call it, since it changes no row. It returns
-// base if that is up to date, and otherwise the newest state.
+// ApplyPrefix renames the table's columns if its topic has chosen another prefix, or if a field needs a name of Kafka's
+// columns. It also converts a table that AwaitsConversion. It rewrites manifests, but no data file. Any process may call
+// it, since it changes no row. It returns base if that is up to date, and otherwise the newest state.
 func ApplyPrefix(ctx context.Context, t *tables.Table, base *tables.State, topic TopicSettings) (*tables.State, error) {
-	if !needsPrefix(base, topic) && !becomesAuto(base, topic) {
+	isOutdated := func(s *tables.State) bool {
+		return !s.Deleting() && (AwaitsConversion(s, topic.Config) || prefixOf(s, topic) != s.Names().Prefix)
+	}
+	if !isOutdated(base) {
 		return base, nil
 	}
 
 	var after *tables.State
 	err := t.WithLatest(ctx, func(s *tables.State) (err error) {
 		after = s
-		if needsPrefix(s, topic) || becomesAuto(s, topic) {
+		if isOutdated(s) {
 			after, err = commitPrefix(ctx, t, s, topic)
 		}
 		return err
@@ -36,37 +39,36 @@ func ApplyPrefix(ctx context.Context, t *tables.Table, base *tables.State, topic
 	return after, nil
 }
 
-func needsPrefix(s *tables.State, topic TopicSettings) bool {
+// prefixOf returns the prefix that the table's fixed columns should have.
+func prefixOf(s *tables.State, topic TopicSettings) string {
 	prefix, chosen := topic.Config.ColumnPrefix()
-	if !chosen || s.Deleting() || prefix == s.Names().Prefix {
-		return false
+	switch {
+	case topic.Version < s.Metadata().Properties().GetInt64(tables.PrefixVersionProperty, 0):
+		return s.Names().Prefix
+	case chosen:
+		return prefix
 	}
-	return topic.Version >= s.Metadata().Properties().GetInt64(tables.PrefixVersionProperty, 0)
-}
-
-// becomesAuto ignores the topic's version, since no setting turns an auto table back.
-func becomesAuto(s *tables.State, topic TopicSettings) bool {
-	return topic.Config.WantsAutoTable(s.Snapshot() != 0) && !s.Deleting() && !s.Auto()
+	return typedcolumns.PrefixFor(s.Schema())
 }
 
 func commitPrefix(
 	ctx context.Context, t *tables.Table, base *tables.State, topic TopicSettings,
 ) (*tables.State, error) {
-	prefix := base.Names().Prefix
-	if needsPrefix(base, topic) {
-		prefix, _ = topic.Config.ColumnPrefix()
+	schema := base.Schema()
+	var updates []table.Update
+	if AwaitsConversion(base, topic.Config) {
+		var err error
+		schema, updates, err = convert(ctx, t, base, topic.Config)
+		if err != nil {
+			return nil, err
+		}
 	}
-	schema := typedcolumns.WithPrefix(base.Schema(), prefix)
-	if becomesAuto(base, topic) {
-		// The column of a dropped value's field is all that is left of it, so it cannot be merged into another.
-		schema = typedcolumns.ToAuto(base.Schema(), base.Metadata().LastColumnID(), prefix, base.HasDroppedValues())
-	}
+	schema = typedcolumns.WithPrefix(schema, prefixOf(base, topic))
 
 	properties, outdated := renamedProperties(base.Metadata(), schema)
 	version := max(topic.Version, base.Metadata().Properties().GetInt64(tables.PrefixVersionProperty, 0))
 	properties[tables.PrefixVersionProperty] = strconv.FormatInt(version, 10)
 	properties[tables.PrefixMark] = "korvet 0.6.0 and earlier cannot write this table's columns"
-	var updates []table.Update
 	if len(outdated) > 0 {
 		updates = append(updates, table.NewRemovePropertiesUpdate(outdated))
 	}

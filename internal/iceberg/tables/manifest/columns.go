@@ -35,14 +35,14 @@ func (f *File) Bounds(id int) (bounds [][]byte) {
 // Untyped holds the sequence numbers up to which files lack typed values. Either may be 0.
 type Untyped struct {
 	// All is the last sequence number before the table's columns began to read records in a new way: with its first
-	// typed column, or its first from a schema, a key or a change event, when it became an auto table, or when the
+	// typed column, or its first from a schema, a key or a change event, when it became a typed table, or when the
 	// guesses of version 0.3.0 were dropped.
 	All int64
 	// Engines is the last sequence number at which an engine may have copied the nulls of a file that needed a
 	// backfill.
 	Engines int64
-	// Auto means that All applies even to a table without typed columns, which then gets them from its older rows.
-	Auto bool
+	// Typed means that All applies even to a table without typed columns, which then gets them from its older rows.
+	Typed bool
 
 	Generation, StableSince int64 // of the table's typedcolumns.Decoding
 }
@@ -56,7 +56,7 @@ func (f *File) NeedsBackfill(columns []typedcolumns.Column, untyped Untyped) boo
 	}
 	isWritten := func(c typedcolumns.Column) bool { return c.Role != typedcolumns.Empty }
 	if !slices.ContainsFunc(columns, isWritten) {
-		return untyped.Auto && f.Sequence <= untyped.All
+		return untyped.Typed && f.Sequence <= untyped.All
 	}
 	contents := contentsOf(f.Entry)
 	own := f.Own()

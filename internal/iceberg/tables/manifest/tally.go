@@ -28,13 +28,28 @@ const (
 	idWords = 5
 )
 
-// formatCode returns the stored form of a format. It is never 0, which stands for a file without a tally.
+// The flags of a stored format.
+const (
+	hasTallyFlag = 1 << iota // A code of 0 stands for a file without a tally.
+	rawValuesFlag
+	_ // only values with a schema were read
+	keySchemaFlag
+	debeziumFlag
+	flattenedFlag
+	allValuesFlag // values were read with their schemas, or else as plain JSON
+	defaultsFlag
+)
+
+// formatCode returns the stored form of a format.
 func formatCode(f typedcolumns.Format) int64 {
-	code := int64(1)
-	for bit, flag := range formatFlags(&f) {
-		if *flag {
-			code |= 2 << bit
+	code := int64(hasTallyFlag)
+	for _, flag := range formatFlags(&f) {
+		if *flag.field {
+			code |= flag.bit
 		}
+	}
+	if !f.RawValues {
+		code |= allValuesFlag
 	}
 	return code
 }
@@ -42,15 +57,28 @@ func formatCode(f typedcolumns.Format) int64 {
 // Format returns the format that the file was written with, if it has a tally.
 func (f *File) Format() (format typedcolumns.Format, known bool) {
 	code := f.tally()[tallyID]
-	for bit, flag := range formatFlags(&format) {
-		*flag = code&(2<<bit) != 0
+	for _, flag := range formatFlags(&format) {
+		*flag.field = code&flag.bit != 0
+	}
+
+	// Up to version 0.8.0, a format could read only plain JSON, or only schemas. If that has left values without columns,
+	// the file lacks fields, as one of raw values does.
+	if code&(allValuesFlag|debeziumFlag|flattenedFlag) == 0 && f.Unfilled() != [typedcolumns.Reasons]int64{} {
+		format.RawValues = true
 	}
 	return format, code != 0
 }
 
-// formatFlags lists the flags that are stored with each file. Their positions are stored, so a new flag goes last.
-func formatFlags(f *typedcolumns.Format) [7]*bool {
-	return [...]*bool{&f.RawValues, &f.ValueSchema, &f.KeySchema, &f.Debezium, &f.Flattened, &f.Auto, &f.Defaults}
+type formatFlag struct {
+	bit   int64
+	field *bool
+}
+
+func formatFlags(f *typedcolumns.Format) [5]formatFlag {
+	return [...]formatFlag{
+		{rawValuesFlag, &f.RawValues}, {keySchemaFlag, &f.KeySchema}, {debeziumFlag, &f.Debezium},
+		{flattenedFlag, &f.Flattened}, {defaultsFlag, &f.Defaults},
+	}
 }
 
 func encodeTally(t *typedcolumns.Tally) map[int]int64 {
@@ -138,8 +166,8 @@ func (f *File) Revision() int64 { return f.tally()[revisionID] }
 
 // HasOtherFormat reports whether the file's tally names another format than the given one.
 func (f *File) HasOtherFormat(format typedcolumns.Format) bool {
-	written := f.tally()[tallyID]
-	return written != 0 && written != formatCode(format)
+	written, known := f.Format()
+	return known && formatCode(written) != formatCode(format)
 }
 
 // HasTally reports whether the file has a tally that equals t apart from its misfits. If t is nil, it must have none.

@@ -22,7 +22,7 @@ func (emptyRegistry) Schema(context.Context, schema.ID) (*schema.Schema, error) 
 func TestATallyKeepsEveryKindOfIDWithoutNegativeCounts(t *testing.T) {
 	guid := schema.ID{GUID: uuid.MustParse("ffeeddcc-bbaa-9988-7766-554433221100")}
 	shredder, tally := typedcolumns.NewShredder(nil), &typedcolumns.Tally{}
-	shredder.Expect(typedcolumns.Format{ValueSchema: true})
+	shredder.Expect(typedcolumns.Format{})
 	for _, id := range []schema.ID{{Number: -1}, guid, guid, {}} {
 		in := &record.Record{Value: schema.AppendID(nil, id)}
 		if _, _, err := shredder.Split(t.Context(), emptyRegistry{}, in); err != nil {

@@ -126,7 +126,6 @@ func TestFilesAreSplitByAnyColumnOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			tb, r := tabletest.NewTable(t), tabletest.ClusterRules("v")
-			r.Format.Paths = true
 			if c.declared != "" {
 				r.Declared = map[string]string{"v": c.declared}
 			}

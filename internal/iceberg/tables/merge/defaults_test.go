@@ -87,8 +87,8 @@ func envelope(tierField, payload string) string {
 const plainTier, defaultTier = `,{"field":"tier","type":"int64"}`, `,{"field":"tier","type":"int64","default":7}`
 
 var (
-	withoutDefaults = typedcolumns.Format{ValueSchema: true}
-	withDefaults    = typedcolumns.Format{ValueSchema: true, Defaults: true}
+	withoutDefaults = typedcolumns.Format{}
+	withDefaults    = typedcolumns.Format{Defaults: true}
 )
 
 func TestANewColumnWithADefaultIsBackfilled(t *testing.T) {

@@ -47,10 +47,10 @@ func ReconversionOf(s *tables.State) Reconversion {
 	}
 }
 
-// needlessColumns returns the retired columns of an auto table, where SELECT * should give just the records' fields. They
+// needlessColumns returns the retired columns, since SELECT * should give just the records' fields. They
 // leave the schema once no file has them. A table that has dropped values may need their cells.
 func needlessColumns(s *tables.State) []typedcolumns.Column {
-	if !s.Auto() || s.HasDroppedValues() {
+	if s.HasDroppedValues() {
 		return nil
 	}
 	isWritten := func(c typedcolumns.Column) bool { return c.Role != typedcolumns.Retired }
@@ -62,19 +62,19 @@ func reconversionFor(
 	ctx context.Context, s *tables.State, files *manifest.Files, format typedcolumns.Format, schemas schema.Source,
 ) Reconversion {
 	r := ReconversionOf(s)
-	r.oldRevision = r.oldRevision || format.Decodes()
+	r.oldRevision = r.oldRevision || format.AddsColumns()
 	r.format = &format
-	r.leftovers = format.Leftovers && s.Auto() && !slices.ContainsFunc(r.columns, typedcolumns.Column.HoldsLeftovers)
-	r.mixed = mixedFields(files, s)
+	r.leftovers = format.Leftovers && !slices.ContainsFunc(r.columns, typedcolumns.Column.HoldsLeftovers)
+	r.mixed = mixedFields(files)
 	r.unlearned = tables.WithUnlearnedDefaults(files, r.columns, format)
 	r.registered = registered(ctx, schemas, files.MissingSchemas())
 	return r
 }
 
-// mixedFields returns the ids of an auto table's text fields that have had numbers or booleans.
-func mixedFields(files *manifest.Files, s *tables.State) (ids []int) {
+// mixedFields returns the ids of the text fields that have had numbers or booleans.
+func mixedFields(files *manifest.Files) (ids []int) {
 	isOld := func(f *manifest.File) bool { return f.Own() && f.Revision() < typedcolumns.ExactRevision }
-	if !s.Auto() || !files.Any(isOld) {
+	if !files.Any(isOld) {
 		return nil
 	}
 

@@ -29,7 +29,6 @@ import (
 func dropRules() merge.Rules {
 	r := tabletest.ClusterRules("")
 	r.DropValues = true
-	r.Format.Paths = true
 	return r
 }
 
@@ -226,7 +225,7 @@ func (w *twin) change() {
 		tabletest.ApplyPrefix(w.T, w.table, w.step, w.oneOf("", "k_"))
 	case 10:
 		format := w.oneOf("raw", "json", "json", "schema")
-		w.rules.Format = typedcolumns.Format{RawValues: format == "raw", KeySchema: format == "schema", Paths: true}
+		w.rules.Format = typedcolumns.Format{RawValues: format == "raw", KeySchema: format == "schema"}
 	}
 }
 

@@ -47,12 +47,12 @@ func AwaitsWidening(s *tables.State, set *typedcolumns.Set) bool {
 	})
 }
 
-// Review has the set of an auto table change its types as the counts call for: those of a state's files, and of incoming
+// Review has a set change its types as the counts call for: those of a state's files, and of incoming
 // ones that were written with the set.
 func Review(
 	ctx context.Context, t *tables.Table, s *tables.State, set *typedcolumns.Set, incoming []manifest.Added,
 ) error {
-	if !set.Auto() {
+	if set == nil {
 		return nil
 	}
 	files, err := t.Files(ctx, s)

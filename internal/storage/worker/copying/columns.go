@@ -194,15 +194,12 @@ func (c *columns) split(ctx context.Context, v *valueDecoder, row *datafile.Row,
 	if err != nil {
 		return false, fmt.Errorf("offset %d: %w", row.Offset, err)
 	}
-	ends := false
-	if !fits {
-		ends, err = c.outgrown(ctx, v, row, rows)
-	}
+	ends := !fits && c.outgrown(ctx, v, row, rows)
 	if c.fixed && c.current.Stale() {
 		return true, errOutgrown
 	}
-	if ends || err != nil {
-		return ends, err
+	if ends {
+		return true, nil
 	}
 	if n := c.current.Unfit(); n > 0 {
 		c.set.Unfit.Add(int64(n))
@@ -225,9 +222,8 @@ func (c *columns) fileTally() *typedcolumns.Tally {
 	return c.tally
 }
 
-// outgrown learns from a row that does not fit the current file, and reports whether the next file would hold more of
-// it.
-func (c *columns) outgrown(ctx context.Context, v *valueDecoder, row *datafile.Row, rows []datafile.Row) (bool, error) {
+// outgrown learns from a row that does not fit the current file, and reports whether the next file has other columns.
+func (c *columns) outgrown(ctx context.Context, v *valueDecoder, row *datafile.Row, rows []datafile.Row) bool {
 	if c.current.MustLearn() {
 		c.current.LearnFor(ctx, c.schemas, &row.Record, func(yield func(*record.Record) bool) {
 			if yield(&row.Record) {
@@ -238,14 +234,7 @@ func (c *columns) outgrown(ctx context.Context, v *valueDecoder, row *datafile.R
 	if c.next.Stale() {
 		c.next = c.shredder()
 	}
-	if c.next == c.current {
-		return false, nil
-	}
-	if c.set.Auto() { // A new nested field may bring more odd values than the row lacks now.
-		return true, nil
-	}
-	_, _, err := c.next.Split(ctx, c.schemas, &row.Record)
-	return err == nil && c.next.Lacking() < c.current.Lacking(), err
+	return c.next != c.current
 }
 
 // records yields rows with decoded values, some of which v has already decoded. It stops at an unreadable one.

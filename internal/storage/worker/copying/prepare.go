@@ -94,7 +94,8 @@ func (c *Copier) loadTable(ctx context.Context, j *Job) (*Table, *tables.State, 
 		return nil, nil, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))
 	}
 	topic := evolve.TopicSettings{Config: &j.Topic.Config, Version: j.Topic.Version, Limits: c.Settings().JSON}
-	if state.Snapshot() == 0 { // Later, this rewrites manifests, which copying must not wait for.
+	// Once the table has rows, this rewrites manifests, which copying waits for only if it must.
+	if state.Snapshot() == 0 || evolve.AwaitsConversion(state, topic.Config) {
 		state, err = evolve.ApplyPrefix(ctx, table.Table, state, topic)
 	}
 	if err == nil {

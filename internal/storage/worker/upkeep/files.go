@@ -89,6 +89,9 @@ func (m *Maintainer) maintainFiles(
 	if ignoreConflict(err) != nil {
 		return "table", err
 	}
+	if evolve.AwaitsConversion(s, &job.Topic.Config) { // Another commit has come first, so the next tick converts it.
+		return "", nil
+	}
 
 	fence := job.Fence
 	settings.Merge.Yield = yield

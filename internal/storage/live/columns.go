@@ -85,8 +85,17 @@ func (j *job) review(ctx context.Context) error {
 	if !set.Review(&counts) {
 		return nil
 	}
+	j.reviews++
 	return j.commitColumns(ctx, set)
 }
+
+// maxReviews is more than the changes of type that the counts of one refresh normally call for.
+const maxReviews = 4
+
+// learnsFromSuperseded reports whether the records that give no row change the columns, as they do in a copy. Such
+// records are not counted, so they and the counts can undo each other's changes for ever: a superseded 0.5 makes a long
+// a double, in which a large integer is odd, so the field becomes text, and then a long again. The rows then decide alone.
+func (j *job) learnsFromSuperseded() bool { return j.tail.columns != nil && j.reviews < maxReviews }
 
 // prepare gives the tail the table's columns, and decides whether it replaces the table's rows. It runs for a new tail,
 // and whenever the table's columns or files have changed.

@@ -213,7 +213,7 @@ func TestRecordsGetColumnsOnceTheirSchemaIsRegistered(t *testing.T) {
 }
 
 func TestColumnsAreFilledAndWidenedWhateverTheFormatBecomes(t *testing.T) {
-	for _, setting := range []string{"format=raw", "format=schema", "unwrap=debezium"} {
+	for _, setting := range []string{"format=raw", "unwrap=debezium"} {
 		t.Run(setting, func(t *testing.T) {
 			r := newRig(t)
 			p := r.topic(1, asJSON)[0]

@@ -42,11 +42,16 @@ func (r *rig) avro(fields ...string) func(n int64) string {
 	}
 }
 
-// selectAll returns what SELECT * does: the names and types of the columns, in order, and then the rows.
+// selectAll returns what SELECT * does: the names and types of the columns, in order, and then the rows. It omits the map
+// of misfits while that is empty, since a backfill then removes it.
 func (r *rig) selectAll(metadata []byte) string {
 	r.Helper()
 	var names, heading []string
 	for _, f := range livetest.Open(r, metadata).Schema().Fields() {
+		hasValue := func(cell string) bool { return cell != "<nil>" }
+		if f.Name == typedcolumns.MisfitsColumn && !slices.ContainsFunc(livetest.Rows(r, metadata, f.Name), hasValue) {
+			continue
+		}
 		names = append(names, f.Name)
 		heading = append(heading, f.Name+" "+typedcolumns.TypeName(f.Type))
 	}
@@ -163,6 +168,16 @@ func TestACopyChangesNoResult(t *testing.T) {
 	}
 }
 
+func TestASupersededFractionBesideALargeIntegerLetsALoadEnd(t *testing.T) {
+	r := newRig(t)
+	p := r.topic(1, asJSON, compacted)[0]
+	send(p, `a={"id":0.5}`, `a={"id":9007199254740993}`)
+
+	if got := r.columnType("id"); got != iceberg.PrimitiveTypes.Int64 {
+		t.Errorf("id is a %v", got)
+	}
+}
+
 // interrupted is a store that calls a function before each upload of a data file.
 type interrupted struct {
 	objstore.Store
@@ -187,8 +202,8 @@ func TestALoadDuringACopyDecidesTheColumns(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
 			p := r.topic(2, asJSON)
-			send(p[0], `={"userId":"app"}`)
-			send(p[1], `={"userID":"web"}`)
+			send(p[0], `={"user.id":"app"}`)
+			send(p[1], `={"user'id":"web"}`)
 			uploads := 0
 			r.Storage.Copier.Tables = r.TablesOn(interrupted{r.Plain, func() {
 				uploads++
@@ -198,7 +213,7 @@ func TestALoadDuringACopyDecidesTheColumns(t *testing.T) {
 			}})
 
 			r.copyAll(p[c.copied])
-			r.expect("userId userID_2", "app <nil>", "<nil> web")
+			r.expect("user_id user_id_2", "app <nil>", "<nil> web")
 			if uploads != c.uploads {
 				t.Errorf("the copy wrote %d files, want %d", uploads, c.uploads)
 			}

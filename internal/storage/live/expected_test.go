@@ -38,7 +38,7 @@ func TestExpectedColumnsLeaveNoTraceAfterTheFirstRecord(t *testing.T) {
 	r.addTrip("int64 distance = 2;")
 	r.expectColumns(p, "city string, distance long")
 
-	r.alter(p, asJSON)
+	r.alter(p, "remote.storage.iceberg.value.format=raw")
 	r.expectColumns(p, "")
 	r.alter(p, withSchemas)
 	send(p, "tombstone")
@@ -54,7 +54,7 @@ func TestExpectedColumnsLeaveNoTraceAfterTheFirstRecord(t *testing.T) {
 func TestExpectedColumnsAreThoseOfARecord(t *testing.T) {
 	const row = `{"type":"record","name":"R","fields":[{"name":"offset","type":"int"},{"name":"u","type":["int","string"]}]}`
 	const event = `{"type":"record","name":"E","fields":[{"name":"after","type":` + row + `},{"name":"op","type":"string"}]}`
-	const rowColumns = "value_offset int, u struct<int: int, string: string>"
+	const rowColumns = "offset int, u struct<int: int, string: string>"
 	for name, c := range map[string]struct {
 		format                    schema.Format
 		text, setting, data, want string

@@ -32,12 +32,13 @@ type job struct {
 	gate  *gate
 	entry metadata.Table
 
-	topic  *metadata.Topic
-	table  *tables.Table
-	base   *tables.State
-	logs   []partitionLog // by partition
-	tail   *tail
-	writes bool // it has read records or written files
+	topic   *metadata.Topic
+	table   *tables.Table
+	base    *tables.State
+	logs    []partitionLog // by partition
+	tail    *tail
+	writes  bool // it has read records or written files
+	reviews int  // how often the counts have changed the columns
 }
 
 // run brings the table's tail up to date.

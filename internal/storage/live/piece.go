@@ -30,7 +30,7 @@ func (j *job) addPiece(ctx context.Context, level int) error {
 		return err
 	}
 	if j.topic.Config.Compact {
-		if j.tail.columns != nil { // a copy also learns from the records that give no row
+		if j.learnsFromSuperseded() {
 			if err := j.learn(ctx, c.records()); err != nil {
 				return err
 			}

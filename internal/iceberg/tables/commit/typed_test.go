@@ -80,7 +80,7 @@ func TestBoundsOfTypedColumnsAreInTheManifest(t *testing.T) {
 		{11, p.String, "Rome", "zzzzzzzzzzzzzzz\ue000", 1},
 		{12, p.Int64, "-5", "1", 2},
 		{13, p.Float64, "-0", "2.5", 2},
-		{15, p.Bool, "true", "true", 3},
+		{17, p.Bool, "true", "true", 3},
 	} {
 		for text, b := range map[string][]byte{c.least: d.LowerBoundValues()[c.id],
 			c.most: d.UpperBoundValues()[c.id]} {
@@ -93,6 +93,6 @@ func TestBoundsOfTypedColumnsAreInTheManifest(t *testing.T) {
 		}
 	}
 	if _, ok := d.LowerBoundValues()[14]; ok {
-		t.Error("nested JSON has bounds")
+		t.Error("a map has bounds")
 	}
 }

@@ -68,7 +68,7 @@ func TestAWideningThatASweepOverlapsIsGivenUp(t *testing.T) {
 	tb, _, _, _, _ := tabletest.Cities(t)
 	base := tabletest.State(t, tb)
 	set := base.Columns(tabletest.Limits)
-	tabletest.Learn(set, `{"ok":"maybe"}`)
+	tabletest.Learn(set, `{"x":{"a":[0.5]}}`)
 	for _, swept := range []bool{true, false} {
 		if swept {
 			_, err := expunge.Steps{tb}.MarkSweep(t.Context(), 1, -1)

@@ -214,7 +214,7 @@ func TestFilesFollowTheSettingAndTheColumn(t *testing.T) {
 	expectRuns(t, tb, "other", clustering.MaxRuns, clustering.MaxRuns)
 
 	settle(t, tb, tabletest.ClusterRules("v"))
-	tabletest.AppendValues(t, tb, 0, `{"v":"text"}`) // widens the column
+	tabletest.AppendValues(t, tb, 0, `{"v":0.5}`) // widens the column
 	r := tabletest.ClusterRules("v")
 	r.RepairOnly = true
 	settle(t, tb, r)
@@ -231,7 +231,7 @@ func TestColumnsThatCannotBePrunedGetAWarning(t *testing.T) {
 	t.Parallel()
 	for want, value := range map[string]func(int) string{
 		"same 16 characters": func(i int) string { return `"customer-account-` + scattered(i) + `"` },
-		"JSON text":          func(i int) string { return "[" + scattered(i) + "]" },
+		"structs, lists":     func(i int) string { return "[" + scattered(i) + "]" },
 		"":                   func(i int) string { return `"` + scattered(i) + `-account-of-a-customer"` },
 	} {
 		tb := tabletest.NewTable(t)

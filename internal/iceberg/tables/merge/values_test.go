@@ -191,7 +191,7 @@ func (w *twin) produce() {
 	tabletest.Learn(set, values...)
 	tabletest.Learn(set, values...)
 	options := typedcolumns.NewShredder(set.Columns()).FileOptions(w.rules.Options)
-	live := typedcolumns.Without(typedcolumns.Retired, set.Columns())
+	live := typedcolumns.Written(set.Columns())
 	added := tabletest.PutWith(w.T, w.table, 0, options, tabletest.TypedRowsOf(live, s.Ends[0], values, nil))
 	added.End = added.LastOffset + 1
 	_, err := commit.Append(w.Context(), w.table, s, 1, []manifest.Added{added}, set.Columns()...)

@@ -144,6 +144,11 @@ func Joinable(t *testing.T) (*tables.Table, merge.Rules) {
 		Learn(set, values...)
 		a := PutValues(t, tb, 0, s.Ends[0], set, values...)
 		a.Tally = &typedcolumns.Tally{}
+		shredder := set.Shredder()
+		for _, v := range values {
+			shredder.Cells([]byte(v))
+			shredder.Count(a.Tally)
+		}
 		if _, err := commit.Append(t.Context(), tb, s, 1, []manifest.Added{a}, set.Columns()...); err != nil {
 			t.Fatal(err)
 		}

@@ -73,11 +73,10 @@ func TypedRowsOf(
 	columns []typedcolumns.Column, from int64, values []string,
 	change func(offset int64, cells map[string]*datafile.Cell),
 ) (rows []datafile.Row) {
-	shredder := typedcolumns.NewShredder(columns)
 	for i, v := range values {
-		cells, _ := shredder.Cells([]byte(v))
+		cells, _ := typedcolumns.NewShredder(columns).Cells([]byte(v)) // A shredder reuses the memory of nested cells.
 		row := datafile.Row{
-			Record: record.Record{Offset: from + int64(i), Value: []byte(v)}, Cells: slices.Clone(cells),
+			Record: record.Record{Offset: from + int64(i), Value: []byte(v)}, Cells: cells,
 		}
 		byName := map[string]*datafile.Cell{}
 		for c := range columns {

@@ -48,7 +48,7 @@ func TestTypedColumnsOfAddedRowsMustMatchRemovedRows(t *testing.T) {
 		},
 		{"the number in a column of another type", "n", 0, set(9, "n", datafile.Cell{Valid: true, Int: 2})},
 		{"another truth", "ok", 1, set(39, "ok", datafile.Cell{Valid: true, Int: 1})},
-		{"other nested JSON", "x", 1, set(39, "x", text(`{"a":[39,0]}`))},
+		{"another nested value", "x", 1, set(39, "x", datafile.Cell{Valid: true, Items: make([]datafile.Cell, 1)})},
 		{"a column of later that is not of the value", "ok", 0, set(3, "ok", datafile.Cell{Valid: true, Int: 1})},
 	} {
 		from := int64(20 * c.file)

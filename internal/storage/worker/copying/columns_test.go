@@ -43,13 +43,16 @@ func typed(c *tiertest.Rig, p *workertest.Part) (files, rows []string) {
 		}
 		var names []string
 		for _, field := range file.Root().Columns()[7:] { // the fixed ones come first
+			if !field.Leaf() { // the map of misfits, which comes last
+				break
+			}
 			names = append(names, fmt.Sprintf("%d %s", field.ID(), field.Name()))
 		}
 		files = append(files, strings.Join(names, ", "))
 		for _, row := range readRows(c, file) {
 			var cells []string
 			for _, v := range row {
-				if v.Column() >= 8 && !v.IsNull() {
+				if v.Column() >= 8 && v.Column()-8 < len(names) && !v.IsNull() {
 					_, name, _ := strings.Cut(names[v.Column()-8], " ")
 					cells = append(cells, name+"="+v.String())
 				}
@@ -87,8 +90,8 @@ func TestFieldBecomesAColumnFromItsFirstRecord(t *testing.T) {
 	values, want := make([]string, n), make([]string, n)
 	filler := strings.Repeat("x", 700)
 	for i := range values {
-		values[i] = fmt.Sprintf(`{"n":%d,"pad":["%s"]}`, i, filler)
-		want[i] = fmt.Sprintf(`pad=["%s"] n=%d`, filler, i)
+		values[i] = fmt.Sprintf(`{"n":%d,"pad":"%s"}`, i, filler)
+		want[i] = fmt.Sprintf(`pad=%s n=%d`, filler, i)
 	}
 	values[n-500], want[n-500] = `{"n":0.5,"late":"a"}`, "n=0.5 late=a"
 	values[n-100], want[n-100] = `no JSON`, ""

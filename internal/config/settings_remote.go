@@ -117,7 +117,7 @@ func remoteSettings() []setting {
 				"tables keep their names."},
 		{name: group + "iceberg.json.max-columns", def: "256",
 			field: func(c *Config) any { return &of(c).JSON.Columns }, check: between(0, 2000),
-			doc: "Maximum top-level fields with typed columns per table, in any format. An auto table keeps " +
+			doc: "Maximum top-level fields with typed columns per table, in any format. A typed table keeps " +
 				"further fields in `_kafka_misfits`."},
 		{name: group + "iceberg.json.max-name-bytes", def: "128",
 			field: func(c *Config) any { return &of(c).JSON.NameBytes }, check: between(1, 1024),

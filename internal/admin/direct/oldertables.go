@@ -1,7 +1,6 @@
 package direct
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,17 +10,13 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record"
 )
 
-const (
-	// sampleBytes bounds the memory for the records of one table.
-	sampleBytes    = 32 << 20
-	recordOverhead = 128
-)
+// sampleBytes bounds the memory for the records of one table.
+const sampleBytes = 32 << 20
 
 // OlderTable is a table that awaits its conversion, with the first rows of some of its files.
 type OlderTable struct {
@@ -64,28 +59,10 @@ func (s *Storage) EachOlderTable(ctx context.Context, version string, do func(Ol
 	return nil
 }
 
-func sampleRecords(ctx context.Context, t *tables.Table, s *tables.State) (records []record.Record, _ error) {
+func sampleRecords(ctx context.Context, t *tables.Table, s *tables.State) ([]record.Record, error) {
 	files, err := t.Files(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-
-	sample := slices.Collect(files.Sample())
-	for _, f := range sample {
-		rows := t.Scanner.Rows(ctx, []manifest.File{*f}, nil, nil)
-		for left := sampleBytes / len(sample); left > 0; rows.Take() {
-			row, _ := rows.Peek() // Err has the failure.
-			if row == nil {
-				break
-			}
-			records = append(records, record.Record{Key: bytes.Clone(row.Key), Value: bytes.Clone(row.Value)})
-			left -= len(row.Key) + len(row.Value) + recordOverhead
-		}
-
-		rows.Stop()
-		if err := rows.Err(); err != nil {
-			return nil, err
-		}
-	}
-	return records, nil
+	return t.SampleRecords(ctx, files, sampleBytes)
 }

@@ -78,7 +78,7 @@ func (l *fileLoad) read(s *source, watcher *inputWatcher, doing func() string, e
 	return nil
 }
 
-// useSurvey has all rows of a CSV file decide the types for an auto table, instead of the first ones. It reads the file for
+// useSurvey has all rows of a CSV file decide the types for a typed table, instead of the first ones. It reads the file for
 // that on the first call.
 func (l *fileLoad) useSurvey(s *source) error {
 	csv := &l.Input.CSV

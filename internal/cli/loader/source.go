@@ -23,7 +23,7 @@ type source struct {
 	start int64       // standard input may have been read in part
 	read  atomic.Int64
 
-	survey *rows.Survey // of a CSV file for an auto table, once it is taken
+	survey *rows.Survey // of a CSV file for a typed table, once it is taken
 }
 
 type sources []*source

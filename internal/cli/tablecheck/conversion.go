@@ -139,10 +139,7 @@ func (s *Stored) Preview(ctx context.Context, topic Topic) (*Conversion, error) 
 	set.SetFormat(typedcolumns.Format(config.ColumnFormat()))
 	set.Declare(config.DeclaredColumns())
 
-	set, err := set.Settled(ctx, noSchemas{}, func(yield func(int32, *record.Record) bool) {
-		for i := 0; i < len(s.Records) && yield(0, &s.Records[i]); i++ {
-		}
-	})
+	set, err := set.Settled(ctx, noSchemas{}, typedcolumns.AllOf(s.Records))
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ func TestClusteringNeedsOneColumnOfAnUncompactedTopic(t *testing.T) {
 		{"", "compact", ""},
 		{"customer", "compact,delete", "cannot be clustered"},
 		{"a,b", "delete", "only one column"},
-		{"Timestamp", "delete", "key or a typed column"},
+		{"_kafka_Timestamp", "delete", "key or a typed column"},
 		{"a\x1b[2Jb", "delete", "name of a column"},
 	} {
 		own, err := s.Create("t", map[string]string{

@@ -1,4 +1,4 @@
-// Package autotype gives plain JSON the column types of an auto table: numbers, booleans, text, dates, times, structs,
+// Package autotype gives plain JSON the column types of a typed table: numbers, booleans, text, dates, times, structs,
 // lists and maps. It deals with one top-level column at a time. Package typedcolumns names the columns and stores them.
 // See docs/adr/auto-tables.md for the reasons, and docs/reference/column-types.md for the rules that users see.
 //

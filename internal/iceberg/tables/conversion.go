@@ -1,10 +1,14 @@
 package tables
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+	"github.com/korvet-io/korvet/internal/record"
 )
 
 // A conversion outdates every file, so that all are counted. A file that lacks a column would then make queries of that
@@ -42,4 +46,32 @@ func (s *State) completeAtConversion() []int {
 		return nil
 	}
 	return note.Complete
+}
+
+// SampleRecords returns the keys and values of the first rows in a few files, in about maxBytes of memory.
+func (t *Table) SampleRecords(ctx context.Context, files *manifest.Files, maxBytes int) (records []record.Record, _ error) {
+	const (
+		maxFiles       = 8
+		recordOverhead = 128
+	)
+
+	all := slices.Collect(files.Sample())
+	count := min(len(all), maxFiles)
+	for i := range count {
+		rows := t.Scanner.Rows(ctx, []manifest.File{*all[i*len(all)/count]}, nil, nil)
+		for left := maxBytes / count; left > 0; rows.Take() {
+			row, _ := rows.Peek() // Err has the failure.
+			if row == nil {
+				break
+			}
+			records = append(records, record.Record{Key: bytes.Clone(row.Key), Value: bytes.Clone(row.Value)})
+			left -= len(row.Key) + len(row.Value) + recordOverhead
+		}
+
+		rows.Stop()
+		if err := rows.Err(); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
 }

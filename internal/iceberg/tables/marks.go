@@ -6,7 +6,7 @@ package tables
 // columnsMark marks the tables with columns that 0.2.0 does not know, and would leave out of its files.
 const columnsMark = EpochsProperty + "needs-format-3"
 
-// autoMark marks the auto tables, whose columns earlier versions would fill by other rules.
+// autoMark marks the typed tables, whose columns earlier versions would fill by other rules.
 const autoMark = EpochsProperty + "needs-format-8-auto"
 
 // leftoversMark marks the tables with a column for the values that have no other, which earlier versions would not fill.

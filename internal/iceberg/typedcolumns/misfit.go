@@ -159,7 +159,9 @@ func (s *Shredder) noteNull(c *Column, raw []byte) {
 }
 
 // isDatabaseNaN reports whether a value is a database's NaN, which Kafka Connect writes as a string. It is not missing.
-func (s *Shredder) isDatabaseNaN(raw []byte) bool { return s.reader.readsEvents() && string(raw) == `"NaN"` }
+func (s *Shredder) isDatabaseNaN(raw []byte) bool {
+	return s.reader.readsEvents() && string(raw) == `"NaN"`
+}
 
 // noteLost is noteNull for a value that has a schema. The converter has just lost some of the values in it.
 func (s *Shredder) noteLost(b *columnBinding, from *datafile.Cell, lost int) {

@@ -30,3 +30,14 @@ func (s *Set) Settled(ctx context.Context, schemas schema.Source, records iter.S
 		}
 	}
 }
+
+// AllOf returns a sample of records in the form that Fit and Settled take, as if all were of partition 0.
+func AllOf(records []record.Record) iter.Seq2[int32, *record.Record] {
+	return func(yield func(int32, *record.Record) bool) {
+		for i := range records {
+			if !yield(0, &records[i]) {
+				return
+			}
+		}
+	}
+}

@@ -105,8 +105,14 @@ func (c *carrier) readAgain(carried *carriedColumn, raw []byte) {
 		return
 	}
 
-	_, fixed := s.noteRemarks(carried.position, raw, c.reader.Remarks)
-	if !fixed && s.set != nil {
+	if _, fixed := s.noteRemarks(carried.position, raw, c.reader.Remarks); !fixed {
+		c.learn(carried, raw)
+	}
+}
+
+// learn has the set adapt a column to the JSON of a cell.
+func (c *carrier) learn(carried *carriedColumn, raw []byte) {
+	if s := c.to; s.set != nil {
 		object := append(appendName([]byte("{"), []byte(s.columns[carried.position].Field)), raw...)
 		s.set.Learn(slices.Values([][]byte{append(object, '}')}))
 	}
@@ -160,13 +166,16 @@ func epochJSON(k kind, micros int64) []byte {
 	return append(strconv.AppendInt(nil, micros, 10), exponents[k]...)
 }
 
-// putJSON fills the cell of a column whose type is fixed, as plain JSON does.
+// putJSON fills the cell of a declared column, as plain JSON does.
 func (c *carrier) putJSON(carried *carriedColumn, raw []byte) {
 	s := c.to
 	noted := len(s.misfits)
-	s.putMember(&fieldColumns{all: []int{carried.position}, target: carried.position}, nil, raw, false)
-	if !carried.target {
+	_, fixed := s.putMember(&fieldColumns{all: []int{carried.position}, target: carried.position}, nil, raw, false)
+	switch {
+	case !carried.target:
 		s.forgetMisfits(noted)
+	case !fixed: // The first value decides whether a declared time has a zone.
+		c.learn(carried, raw)
 	}
 }
 

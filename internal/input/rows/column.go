@@ -45,7 +45,7 @@ type column struct {
 	inferred codec.Kinds // none at first, then Number or Boolean, and Text for good once a cell is anything else
 
 	firstMisfit *misfit // the cell that has made the column text
-	// keepsKind sends only a misfit itself as text. An auto table would take the numbers below it for odd values too.
+	// keepsKind sends only a misfit itself as text. A typed table would take the numbers below it for odd values too.
 	keepsKind            bool
 	takesLongs           bool // an integer above 2^53 is a number, unless the column has fractions
 	sawLong, sawFraction bool

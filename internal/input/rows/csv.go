@@ -35,10 +35,10 @@ type CSV struct {
 	// Accepts returns the kinds that a schema takes for a column. It is nil without a schema.
 	Accepts func(column string) codec.Kinds
 
-	// Auto prepares the rows for an auto table: it converts the dates that have one reading, takes a database's NULL
+	// Auto prepares the rows for a typed table: it converts the dates that have one reading, takes a database's NULL
 	// for null and its t and f for booleans, and sends every integer of 64 bits as a number.
 	Auto bool
-	// Survey replaces the sample as the source of an auto table's types. It is nil for input that cannot be read again.
+	// Survey replaces the sample as the source of a typed table's types. It is nil for input that cannot be read again.
 	Survey    *Survey
 	surveying *Survey // collects the rows
 }

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// isoMoment matches the dates and times that an auto table reads as they are.
+// isoMoment matches the dates and times that a typed table reads as they are.
 var isoMoment = regexp.MustCompile(`^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?)?$`)
 
 // hopelessCells is how many cells that are no dates end a column's guess, if they are also the majority.
 const hopelessCells = 1000
 
-// dateGuess collects what a column's cells say about whether it holds dates, for an auto table.
+// dateGuess collects what a column's cells say about whether it holds dates, for a typed table.
 type dateGuess struct {
 	values       int
 	dates, times int // times have no date

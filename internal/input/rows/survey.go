@@ -7,7 +7,7 @@ import (
 	"github.com/korvet-io/korvet/internal/schema/codec"
 )
 
-// Survey is what all rows of a file say about the types of its columns. An auto table makes a rare value of another type
+// Survey is what all rows of a file say about the types of its columns. A typed table makes a rare value of another type
 // null. With a survey, such a cell makes its column text from the first row on, and so no value is lost.
 type Survey struct {
 	columns []finding
@@ -91,7 +91,7 @@ func (f CSV) newGuess() dateGuess {
 	return dateGuess{orders: anyOrder}
 }
 
-// learnForAuto is learn and advise for a column of an auto table.
+// learnForAuto is learn and advise for a column of a typed table.
 func (c *column) learnForAuto(sample []row, index int, found finding) {
 	if found.hasBooleanWords && !found.hasOtherCells {
 		c.stated = codec.Boolean | codec.Null

@@ -172,7 +172,7 @@ func (t *table) pad(r *row) error {
 	return nil
 }
 
-// clearMissing empties the cells that the user has named as missing values, and for an auto table a database's nulls.
+// clearMissing empties the cells that the user has named as missing values, and for a typed table a database's nulls.
 func (t *table) clearMissing(r row) {
 	if t.options.Auto {
 		for _, i := range r.nulls {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/objstore"
@@ -48,14 +49,19 @@ func (r *rig) selectAll(metadata []byte) string {
 	r.Helper()
 	var names, heading []string
 	for _, f := range livetest.Open(r, metadata).Schema().Fields() {
-		hasValue := func(cell string) bool { return cell != "<nil>" }
-		if f.Name == typedcolumns.MisfitsColumn && !slices.ContainsFunc(livetest.Rows(r, metadata, f.Name), hasValue) {
+		if f.Name == typedcolumns.MisfitsColumn && !r.hasMisfits(metadata) {
 			continue
 		}
 		names = append(names, f.Name)
 		heading = append(heading, f.Name+" "+typedcolumns.TypeName(f.Type))
 	}
 	return strings.Join(heading, ", ") + "\n" + strings.Join(livetest.Rows(r, metadata, names...), "\n")
+}
+
+func (r *rig) hasMisfits(metadata []byte) bool {
+	offset := typedcolumns.FixedNames(livetest.Open(r, metadata).Schema()).Of(datafile.OffsetID)
+	rows := livetest.Rows(r, metadata, offset, typedcolumns.MisfitsColumn)
+	return slices.ContainsFunc(rows, func(row string) bool { return !strings.HasSuffix(row, " <nil>") })
 }
 
 // askAll loads the table in several processes at once, and returns their common answer to SELECT *.
@@ -160,6 +166,7 @@ func TestACopyChangesNoResult(t *testing.T) {
 
 			before := r.askAll(brokers[1])
 			r.copyAll(parts...)
+			r.backfill(parts[0]) // The counts can change a type without a new record.
 			_, state := r.Files(parts[0])
 			if after := r.selectAll(state.Raw()); after != before {
 				t.Fatalf("the live table:\n%s\n\nthe table:\n%s", before, after)

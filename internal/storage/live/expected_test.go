@@ -68,7 +68,7 @@ func TestExpectedColumnsAreThoseOfARecord(t *testing.T) {
 			r := newRig(t)
 			r.Tables.Schemas.Name = "events-value"
 			prefix := r.Tables.Schemas.AddVersion(t, c.format, c.text)
-			p := r.topic(1, withSchemas, c.setting)[0]
+			p := r.topic(1, withSchemas, c.setting, "remote.storage.iceberg.column.prefix=_kafka_")[0]
 			r.expectColumns(p, c.want)
 
 			send(p, "="+string(prefix)+c.data)

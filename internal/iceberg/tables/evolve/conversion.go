@@ -3,6 +3,7 @@ package evolve
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -23,7 +24,7 @@ func AwaitsConversion(s *tables.State, config *topicconfig.Effective) bool {
 
 // convert returns the schema of a table after its conversion, and the updates of its properties.
 func convert(
-	ctx context.Context, t *tables.Table, s *tables.State, config *topicconfig.Effective,
+	ctx context.Context, t *tables.Table, s *tables.State, topic TopicSettings,
 ) (*iceberg.Schema, []table.Update, error) {
 	how := typedcolumns.Conversion{LastID: s.Metadata().LastColumnID(), KeepsTwins: s.HasDroppedValues()}
 	if s.Typed() || s.Snapshot() == 0 || !s.HasTypedColumns() {
@@ -36,13 +37,31 @@ func convert(
 	}
 	how.HoldsTimes = func(c typedcolumns.Column) bool { return boundsAreTimes(files, c.ID) }
 
-	decoding := s.Decoding.Converted(tables.TypedColumns(s.Metadata()), config.AsksForSchemas())
+	decoding := s.Decoding.Converted(tables.TypedColumns(s.Metadata()), topic.Config.AsksForSchemas())
 	properties := iceberg.Properties{tables.ConversionProperty: tables.ConversionNote(files, s, decoding)}
 	if decoding.PlainJSON {
 		text, _ := json.Marshal(decoding) // This type always encodes.
 		properties[tables.DecodingProperty] = string(text)
 	}
-	return typedcolumns.Convert(s.Schema(), how), []table.Update{table.NewSetPropertiesUpdate(properties)}, nil
+
+	schema := typedcolumns.Convert(s.Schema(), how)
+	set := typedcolumns.NewSet(schema, max(how.LastID, schema.HighestFieldID()), topic.Limits)
+	set.SetDecoding(decoding)
+	decideTypes(ctx, t, files, set)
+	return typedcolumns.Evolve(schema, set.Columns()), []table.Update{table.NewSetPropertiesUpdate(properties)}, nil
+}
+
+// decideTypes gives the replaced columns their types from a sample of the rows, so that queries need not wait for the
+// backfill to do that. A failure leaves it to the backfill, which reports any lasting cause.
+func decideTypes(ctx context.Context, t *tables.Table, files *manifest.Files, set *typedcolumns.Set) {
+	const sampleBytes = 2 << 20
+	if !slices.ContainsFunc(set.Columns(), typedcolumns.Column.IsPending) {
+		return
+	}
+
+	records, _ := t.SampleRecords(ctx, files, sampleBytes)
+	set.SetFormat(typedcolumns.Format{RawValues: true}) // It adds no columns.
+	_, _ = set.Fit(ctx, t.Schemas, typedcolumns.AllOf(records))
 }
 
 // boundsAreTimes reports whether the bounds of a text column begin like times in a sample of the files, apart from text

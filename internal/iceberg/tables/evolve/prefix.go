@@ -58,7 +58,7 @@ func commitPrefix(
 	var updates []table.Update
 	if AwaitsConversion(base, topic.Config) {
 		var err error
-		schema, updates, err = convert(ctx, t, base, topic.Config)
+		schema, updates, err = convert(ctx, t, base, topic)
 		if err != nil {
 			return nil, err
 		}

@@ -15,11 +15,6 @@ const (
 	idsPerColumn = 16
 	spelledID    = tallyID + 90_000_000  // + idsPerColumn × column id + index; version 0.8.0 takes it for no column
 	heldID       = tallyID + 100_000_000 // + column id
-
-	// maxMisfitKinds bounds the counts of a file that name a column, because processes keep all tallies in memory. The
-	// least serious ones are added up without their columns. An auto table has no such limit, since its types follow from
-	// the counts, and it has one for each field anyway.
-	maxMisfitKinds = 32
 )
 
 func encodeMisfits(tally map[int]int64, m *typedcolumns.Misfits) {
@@ -33,12 +28,8 @@ func encodeMisfits(tally map[int]int64, m *typedcolumns.Misfits) {
 		tally[lastFieldID] = int64(m.LastField)
 	}
 
-	for i, kind := range m.Kinds() {
-		column := kind.Column
-		if i >= maxMisfitKinds && m.Held == nil {
-			column = 0
-		}
-		tally[misfitID+idsPerColumn*column+int(kind.Cause)] += m.Counts[kind]
+	for kind, n := range m.Counts {
+		tally[misfitID+idsPerColumn*kind.Column+int(kind.Cause)] += n
 	}
 
 	for id, n := range m.Held {

@@ -101,7 +101,7 @@ func TestAnEnginesFileFromBeforeTypedColumnsIsBackfilled(t *testing.T) {
 	}
 	engineWrites(0)
 	tabletest.AppendValues(t, tb, 1, `{"price":20}`)
-	tabletest.MustMerge(t, tb, tabletest.RepairRules())
+	settle(t, tb, tabletest.RepairRules())
 	tabletest.ExpectColumn(t, tb, "price", "long 10 20")
 	engineWrites(2)
 	if m := tabletest.MustMerge(t, tb, tabletest.RepairRules()); m.Files != 0 {

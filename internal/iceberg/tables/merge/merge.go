@@ -60,7 +60,7 @@ type Rules struct {
 	Declared map[string]string
 	Format   typedcolumns.Format
 	Cluster  ClusterRules
-	// Reviews lets the counts of an auto table change its types. Set it only if the table has all records of its topic.
+	// Reviews lets the counts of a typed table change its types. Set it only if the table has all records of its topic.
 	// A live table also counts the others, and the two would undo each other's changes.
 	Reviews bool
 	// DropValues rewrites the files below the log start without the raw values that their typed columns hold, even with

@@ -65,7 +65,7 @@ func TestWrongOptionsAreRefused(t *testing.T) {
 		"-compressible 2", "-aof sometimes", "-profile nothing", "leftover",
 		"-groups 0", "-group-members 0", "-idle-groups 0", "-commit-partitions x", "-commit-rate 0", "-groups-for 1ms",
 		"-storage-for 1ms", "-storage-volume 1000", "-restart-records 0", "-overflow-memory 1000",
-		"-query-records 10", "-query-tables merged", "-query-engines spark", "-table-events deep", "-table-format raw",
+		"-query-records 10", "-query-tables merged", "-query-engines spark", "-table-events deep",
 		"-lookup-keys 0", "-steady-rate 0", "-steady-for 1ms", "-broker-lz4 -measures produce",
 	} {
 		if _, err := parseOptions(strings.Fields(args)); err == nil {

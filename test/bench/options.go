@@ -25,8 +25,6 @@ type options struct {
 	JVMWarmup        int             `json:"jvm_warmup"`
 	TableRecords     int             `json:"table_records"`
 	TableEvents      []string        `json:"table_events"`
-	TableFormat      string          `json:"table_format"`
-	PreviousFormat   string          `json:"previous_table_format"`
 	QueryRecords     int             `json:"query_records"`
 	QueryTables      []string        `json:"query_tables"`
 	QueryEngines     []string        `json:"query_engines"`
@@ -217,14 +215,10 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 func defineTableFlags(flags *flag.FlagSet, o *options, l *lists) {
 	flags.IntVar(&o.TableRecords, "table-records", 1_500_000, "events in a round of the table measure")
 	flags.StringVar(&l.tableEvents, "table-events", strings.Join(eventKindNames(), ","), "events of the table measure")
-	flags.StringVar(&o.TableFormat, "table-format", "auto", "kind of korvet's table in the table measure: auto or json")
-	flags.StringVar(&o.PreviousFormat, "previous-table-format", "json", "the same for the system previous")
 }
 
 func (o *options) validateTable() error {
-	return errors.Join(
-		onlyKnown("kind of events", o.TableEvents, eventKindNames()),
-		onlyKnown("table format", []string{o.TableFormat, o.PreviousFormat}, []string{"auto", "json"}))
+	return onlyKnown("kind of events", o.TableEvents, eventKindNames())
 }
 
 func defineQueryFlags(flags *flag.FlagSet, o *options, l *lists) {

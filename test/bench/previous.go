@@ -45,7 +45,6 @@ func (r *runner) addPrevious() error {
 			released := *s
 			released.Program = program
 			released.Previous = true
-			released.TableFormat = r.PreviousFormat
 			systems = append(systems, &released)
 		case *system.Peers:
 			released := *s

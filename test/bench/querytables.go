@@ -86,9 +86,9 @@ type filling struct {
 }
 
 // tableSettings are those of a topic that is copied only by copyNow.
-func (m *measurement) tableSettings(format, policy string) map[string]*string {
+func (m *measurement) tableSettings(policy string) map[string]*string {
 	settings := map[string]*string{
-		"remote.storage.enable": new("true"), "remote.storage.iceberg.value.format": &format,
+		"remote.storage.enable": new("true"), "remote.storage.iceberg.value.format": new("auto"),
 		"cleanup.policy": &policy, targetLag: new(noCopies),
 	}
 	maps.Copy(settings, m.system.TopicSettings())
@@ -97,7 +97,7 @@ func (m *measurement) tableSettings(format, policy string) map[string]*string {
 
 // fill creates a topic, and returns the id of the last event that was copied.
 func (m *measurement) fill(ctx context.Context, f filling) (event string, err error) {
-	settings := m.tableSettings("json", f.policy)
+	settings := m.tableSettings(f.policy)
 	if err := m.admin().CreateTopic(ctx, m.system.Address(), f.topic, queryPartitions, 1, settings); err != nil {
 		return "", err
 	}

@@ -87,7 +87,6 @@ func (r *runner) addDefault(port int, layout string) {
 
 	r.systems = append(r.systems, &system.Default{
 		Program: r.korvet, Dir: filepath.Join(r.dir, "default"), Port: port, Settings: r.KorvetSettings, Layout: layout,
-		TableFormat: r.TableFormat,
 	})
 }
 

@@ -133,7 +133,7 @@ func (m *sqlMeasurement) generateTPCH(ctx context.Context, duck *warmDuckDB) (qu
 }
 
 func (m *sqlMeasurement) loadTPCH(ctx context.Context, table string) error {
-	if err := m.admin().CreateTopic(ctx, m.system.Address(), table, 1, 1, m.tableSettings("auto", "delete")); err != nil {
+	if err := m.admin().CreateTopic(ctx, m.system.Address(), table, 1, 1, m.tableSettings("delete")); err != nil {
 		return err
 	}
 

@@ -112,6 +112,8 @@ func TestTheQueryAPIWithDefaultSettings(t *testing.T) {
 
 	a.expect(postQuery(`FROM "events.json"`), 400, "topic events.json has no table")
 	a.expect("GET /sql", 200, `"enabled":true`, `"namespace":"korvet_live"`, `"max_rows":100000`)
+	a.expect(postQuery(`SELECT timestamp FROM "my-trips"`), 200, `[["1"]]`, `"warnings":[]`)
+	a.expect(`PATCH /topics/my-trips {"configs":{"remote.storage.iceberg.column.prefix":""}}`, 200)
 	a.expect(postQuery(`SELECT timestamp FROM "my-trips"`), 200, "value_timestamp")
 	a.expect(postQuery(`SELECT citi FROM "my-trips"`), 400, `"position":{"offset":7,"line":1,"column":8}`)
 	a.expect(`POST /sql {"query":"SELECT city FROM my_trips","format":"csv"}`, 200, "city\n=Rome\n")
@@ -173,7 +175,7 @@ func TestSQLCommandUsesTheBrokerWithoutDuckDB(t *testing.T) {
 	}{
 		{0, 1, "--json", "SELECT id, 1.50 AS d FROM trips", `[{"id":9007199254740993,"d":"1.50"}]` + "\n", ""},
 		{1, 0, "--json", "SELECT id, 1.50 AS d FROM trips", `[{"id":9007199254740993,"d":"1.50"}]` + "\n", ""},
-		{0, 1, "--file=-", "SELECT city, key FROM trips", "city        key\nRome\\u001b  NULL\n", ""},
+		{0, 1, "--file=-", "SELECT city, _kafka_key FROM trips", "city        _kafka_key\nRome\\u001b  NULL\n", ""},
 		{0, 1, "--csv", "\ufeffSELECT ';' AS a;\r\nSELECT 2 AS b; -- end", "a\n;\nb\n2\n", ""},
 		{0, 1, "--csv", "FROM missing; SELECT 1", "", "statement 1: Catalog Error"},
 		{0, 1, "--csv", "FROM range(3)", "", "korvet duckdb install"},

@@ -27,9 +27,6 @@ func TestTheHintsLeadFromAPlainTopicToAQueryByTime(t *testing.T) {
 	}
 
 	alter := find("korvet sql 'FROM page_views'", "has no table: give it one with '(.*)'")
-	find(alter+" --config remote.storage.iceberg.target.lag.ms=1000", "(altered)")
-
-	setting := find("until korvet tables describe page.views | grep 'fix: set'; do sleep 0.2; done", "set (.*) on the topic")
-	find("korvet topics alter page.views --config "+setting, "(altered)")
-	find("korvet sql --csv 'SELECT epoch_ms(value_timestamp) FROM page_views'", "(1772352000000)")
+	find(alter, "(altered)")
+	find("korvet sql --csv 'SELECT epoch_ms(timestamp) FROM page_views'", "(1772352000000)")
 }

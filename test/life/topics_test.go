@@ -156,7 +156,7 @@ func (w *world) declareType(t *topic, r *rand.Rand) {
 	})
 }
 
-// convert makes a table an auto table, unless it is one. Every row with a value must then have the nested fields.
+// convert gives a table a prefix, unless it has one. Every row with a value must still have the nested fields.
 func (w *world) convert(t *topic, _ *rand.Rand) {
 	w.ensureTiered(t)
 	w.currentTable(t)
@@ -164,7 +164,6 @@ func (w *world) convert(t *topic, _ *rand.Rand) {
 	must(w.t, err)
 
 	t.prefix = cmp.Or(t.prefix, "_kafka_")
-	w.alter(t, iceberg+"column.prefix="+t.prefix) // An auto table without a prefix has kept that.
 
 	query := `SELECT count(n), count(*) FILTER (visit.n = n::BIGINT AND typeof(visit."on") = 'DATE') FROM ` + t.name
 	w.await("the nested fields of "+t.name, func() error {

@@ -35,7 +35,8 @@ type engine struct {
 	objects  objstore.Store
 	table    *table.Table
 	shredder *typedcolumns.Shredder // of the table's typed columns
-	files    []manifest.File        // of the step's partition
+	names    datafile.Names
+	files    []manifest.File // of the step's partition
 	entries  map[string]iceberg.DataFile
 	rows     []tableRow     // the partition's live rows
 	recent   map[int64]bool // offsets that min.compaction.lag.ms keeps in hidden files
@@ -85,6 +86,7 @@ func (w *world) loadEngine() (*engine, error) {
 		return nil, err
 	}
 	e.shredder = typedcolumns.NewShredder(state.Columns(typedcolumns.Limits{}).Columns())
+	e.names = state.Names()
 	fs := func(ctx context.Context) (iceio.IO, error) { return fileio.New(ctx, e.objects), nil }
 	e.table = table.New(table.Identifier{"korvet", entry.Name}, m, state.MetadataLocation(), fs, e)
 	objects := fileio.New(w.ctx, e.objects)
@@ -283,6 +285,7 @@ func (e *engine) putRows(rows []tableRow) (iceberg.DataFile, error) {
 	return e.put("data", iceberg.EntryContentData, int64(len(rows)), bounds, func(w io.Writer) error {
 		options := e.w.remote.upkeep.Merge.Options
 		options.Typed = e.shredder.Typed()
+		options.Names = e.names
 		f := datafile.NewWriter(w, e.w.ref.Partition, options)
 		for i := range rows {
 			r := &rows[i]

@@ -156,7 +156,7 @@ func viewRows(view *overlay.View) (map[int32][]Record, error) {
 	rows := map[int32][]Record{}
 	for _, f := range files {
 		var count int64
-		err := tablefiles.EachRow(f.Path, rowColumns, func(position int64, v [][]parquet.Value) error {
+		err := tablefiles.EachRecord(f.Path, rowColumns, func(position int64, v [][]parquet.Value) error {
 			count++
 			if p := v[0][0].Int32(); !f.Deleted[position] {
 				rows[p] = append(rows[p], rowRecord(v))

@@ -160,7 +160,7 @@ func liveRows(files *manifest.Files, partition int32) (rows []tableRow, err erro
 	}
 	for _, f := range files.Data[partition] {
 		count := int64(0)
-		err := eachRow(f.Location, rowColumns, func(position int64, v [][]parquet.Value) error {
+		err := tablefiles.EachRecord(localPath(f.Location), rowColumns, func(position int64, v [][]parquet.Value) error {
 			count++
 			if v[0][0].Int32() != partition {
 				return fmt.Errorf("%s has a row of partition %d", f.Location, v[0][0].Int32())

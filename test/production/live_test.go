@@ -91,7 +91,7 @@ func TestLiveTablesHaveEveryAcknowledgedRecord(t *testing.T) {
 			if topic == "latest" {
 				want = newest
 			}
-			if got := liveRows(t, p.Brokers[round%2], topic, "key", "round"); !slices.Equal(got, want) {
+			if got := liveRows(t, p.Brokers[round%2], topic, "_kafka_key", "round"); !slices.Equal(got, want) {
 				t.Fatalf("round %d: %s has %q, want %q", round, topic, got, want)
 			}
 		}
@@ -117,7 +117,7 @@ func TestALargeTailIsCopiedByTheWorkerOfAnotherProcess(t *testing.T) {
 		if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		rows := liveRows(t, broker, "large", "partition", "offset")
+		rows := liveRows(t, broker, "large", "_kafka_partition", "_kafka_offset")
 		if want := (round + 1) * perRound; len(rows) != want || len(slices.Compact(rows)) != want {
 			t.Errorf("broker %d shows %d rows, want %d", round, len(rows), want)
 		}

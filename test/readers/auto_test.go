@@ -233,17 +233,14 @@ func TestConvertListsTheChangesAndMakesThem(t *testing.T) {
 
 	for _, kind := range []string{"json", "raw"} {
 		topic := "was_" + kind
-		w.createTiered(topic, "remote.storage.iceberg.value.format="+kind, "remote.storage.iceberg.cluster.by=key")
+		w.createTiered(topic, "remote.storage.iceberg.value.format="+kind, withoutPrefix, "remote.storage.iceberg.cluster.by=key")
 		s.run(lines, "produce", topic)
 		w.awaitEnd(topic, 101)
 
 		preview := strings.Join(strings.Fields(s.run("", "tables", "convert", topic, "--dry-run")), " ")
 		changes := map[string][]string{
-			"json": {
-				"NEW TYPE value_timestamp string timestamp timestamptz user_id long user-id - tags string - list<string> " +
-					"amount_2 long Amount - partition int _kafka_partition -",
-			},
-			"raw": {"- - id long - - timestamp timestamptz", "offset long _kafka_offset -"},
+			"json": {"NEW TYPE value_timestamp timestamptz timestamp - partition int _kafka_partition -"},
+			"raw":  {"- - id long - - timestamp timestamptz", "offset long _kafka_offset -"},
 		}
 		for _, want := range changes[kind] {
 			if !strings.Contains(preview, want) {
@@ -257,8 +254,8 @@ func TestConvertListsTheChangesAndMakesThem(t *testing.T) {
 			s.expectAnswer(fmt.Sprintf(query, topic), "100,200,105,7,100")
 		}
 		s.awaitAnswer(fmt.Sprintf(query, "korvet."+topic), "100,200,105,7,100")
-		if settings := s.run("", "topics", "describe", topic); !strings.Contains(settings, "cluster.by=_kafka_key") {
-			t.Errorf("the topic is not clustered by the renamed column:\n%s", settings)
+		if c := w.describeFiles(topic).Clustering; c.Column == "" || c.Warning != "" {
+			t.Errorf("the topic is not clustered by the renamed column: %+v", c)
 		}
 		if again := s.run("", "tables", "convert", topic); !strings.Contains(again, "already") {
 			t.Errorf("a second conversion says %q", again)
@@ -266,7 +263,7 @@ func TestConvertListsTheChangesAndMakesThem(t *testing.T) {
 	}
 }
 
-func TestHistoryWithoutValuesIsConvertedAndErased(t *testing.T) {
+func TestHistoryWithoutValuesIsRenamedWidenedAndErased(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "file://"+t.TempDir(), "")
 	s := newShell(t, w.broker).with("TZ=UTC")
@@ -299,7 +296,7 @@ func TestALargeTableIsConvertedAndWidenedInTheBackground(t *testing.T) {
 	const rows = 260_000
 	w := newWorld(t, "file://"+t.TempDir(), "")
 	s := newShell(t, w.broker).with("TZ=UTC")
-	w.createTiered("rides", "remote.storage.iceberg.value.format=json")
+	w.createTiered("rides")
 	s.run(linesOf(rows, `{"on":"2026-03-01","trip":{"km":%d},"stops":[]}`), "produce", "rides")
 	w.awaitEnd("rides", rows)
 
@@ -321,6 +318,7 @@ func TestALargeTableIsConvertedAndWidenedInTheBackground(t *testing.T) {
 	}
 
 	s.run("", "tables", "convert", "rides")
+	s.awaitAnswer("SELECT count(*) FROM (DESCRIBE rides) WHERE column_name = 'trip'", "1")
 	settles(`SELECT count(*) FILTER ("on" >= '2026-03-01 00:00'), count(trip.km), sum(len(stops))`, "260000,260000,0")
 
 	s.run(`{"trip":{"km":0.5},"stops":[7]}`, "produce", "rides")

@@ -80,9 +80,9 @@ func TestEnginesCommitContinuouslyWhileKorvetCopies(t *testing.T) {
 // commitsAllTheTime makes each engine commit limit times.
 func (w *world) commitsAllTheTime(t *testing.T, all []*engine, home string, limit int) {
 	b := &busy{world: w, t: t, rng: rand.New(rand.NewPCG(80, 6)), limit: limit, commits: map[string]int{}, conflicts: map[string]int{}}
-	configs := map[string]*string{}
-	for name, value := range map[string]string{"remote.storage.enable": "true", "segment.ms": "1000", "segment.bytes": "4194304", "local.retention.ms": "1", "remote.storage.iceberg.value.format": "json"} {
-		configs[name] = &value
+	configs := map[string]*string{
+		"remote.storage.enable": new("true"), "segment.ms": new("1000"), "segment.bytes": new("4194304"), "local.retention.ms": new("1"),
+		"remote.storage.iceberg.value.format": new("json"), "remote.storage.iceberg.column.prefix": new(""),
 	}
 	if _, err := w.admin.CreateTopic(t.Context(), partitions, 1, configs, busyTopic); err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package readers_test
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -77,21 +76,14 @@ const (
 
 // compareWithSource compares the tables of Capture.java's topics with PostgreSQL's. prefix has their namespace.
 func compareWithSource(t *testing.T, e *engine, p postgres.Server, prefix string) error {
-	var rows, plain []object
+	var rows []object
 	decoder := json.NewDecoder(strings.NewReader(must(p.SQL(selectCustomers))(t)))
 	decoder.UseNumber()
 	if err := decoder.Decode(&rows); err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range rows {
-		row = maps.Clone(row)
-		if row["tags"] != nil { // without a schema, a list is JSON text
-			row["tags"] = string(must(json.Marshal(row["tags"]))(t))
-		}
-		plain = append(plain, row)
-	}
-	for table, want := range map[string][]object{"_avro": rows, "_envelope": rows, "_plain": plain} {
-		if err := compareRows(t, e, prefix+table, want); err != nil {
+	for _, table := range []string{"_avro", "_envelope", "_plain"} {
+		if err := compareRows(t, e, prefix+table, rows); err != nil {
 			return err
 		}
 	}

@@ -46,7 +46,7 @@ func TestEnginesReadDictionariesOfEveryType(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "file://"+t.TempDir(), "")
 	o := &orders{topic: "repeats", format: schema.Avro, schema: avroOrders, repeats: 5}
-	w.createTiered(o.topic, fromSchemas)
+	w.createTiered(o.topic, fromSchemas, withoutPrefix)
 	for _, evolved := range []bool{false, true} {
 		w.copyAsOneFile(o.topic, len(o.rows)+100, func() { w.serializeInPython([]*orders{o}, 100, evolved) })
 	}
@@ -87,7 +87,7 @@ func TestEnginesReadChunksThatOutgrowTheirDictionary(t *testing.T) {
 	t.Parallel()
 	const topic, count = "changing", 9000
 	w := newWorld(t, "file://"+t.TempDir(), "")
-	w.createTiered(topic, "remote.storage.iceberg.columns=at:timestamp")
+	w.createTiered(topic, "remote.storage.iceberg.columns=at:timestamp", withoutPrefix)
 
 	var rows []object
 	var records []*kgo.Record

@@ -84,7 +84,8 @@ func matching(rows []map[string]string, column, op, constant string) (offsets []
 func TestFilteredQueriesOnEveryColumnType(t *testing.T) {
 	w := newWorld(t, "file://"+t.TempDir(), "", "--korvet.storage.remote.iceberg.row-group-size=256KB")
 	configs := map[string]*string{
-		"remote.storage.enable": new("true"), "segment.ms": new("1000"), "remote.storage.iceberg.columns": new("seen:timestamp"),
+		"remote.storage.enable": new("true"), "segment.ms": new("1000"), "remote.storage.iceberg.columns": new("seen:timestamp,tags:string"),
+		"remote.storage.iceberg.column.prefix": new(""),
 	}
 	if _, err := w.admin.CreateTopic(t.Context(), 2, 1, configs, filterTopic); err != nil {
 		t.Fatal(err)
@@ -158,8 +159,8 @@ type described struct {
 	Backfill struct{ Files int }
 
 	Clustering struct {
-		Column      string
-		Files, Rows int
+		Column, Warning string
+		Files, Rows     int
 	}
 }
 

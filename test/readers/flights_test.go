@@ -281,7 +281,7 @@ func (w *world) checkOthers(home string, list []flight) {
 		"SELECT sum(km) AS n FROM korvet.korvet.flights":                                                               km,
 		"SELECT sum(flight::BIGINT)::DOUBLE AS n FROM korvet.korvet.flights WHERE km IS NULL":                          whole,
 		"SELECT count(flight)::DOUBLE AS n FROM korvet.korvet.flights WHERE starts_with(flight, carrier)":              float64(len(list) - len(list)/2),
-		"SELECT count(*)::DOUBLE AS n FROM korvet.korvet.flights WHERE value IS NOT NULL":                              float64(len(list)),
+		"SELECT count(*)::DOUBLE AS n FROM korvet.korvet.flights WHERE _kafka_value IS NOT NULL":                       float64(len(list)),
 	} {
 		if got := w.one(home, sql)["n"].(float64); math.Abs(got-want) > 1e-6*math.Abs(want) {
 			w.t.Errorf("%s: %v, want %v", sql, got, want)

@@ -19,7 +19,7 @@ import (
 
 const visitsTopic = "visits"
 
-var jsonWithHistory = []string{"remote.storage.iceberg.value.format=json", topicconfig.TableRetention + "=-1"}
+var jsonWithHistory = []string{"remote.storage.iceberg.value.format=json", topicconfig.TableRetention + "=-1", withoutPrefix}
 
 func (w *world) configure(topic, name, value string) {
 	change := []kadm.AlterConfig{{Name: name, Value: &value}}

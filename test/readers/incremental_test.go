@@ -45,7 +45,7 @@ func TestNewRowsAreFoundAcrossUpdatesAndAWidenedColumn(t *testing.T) {
 	e := newEngine(t, "pyiceberg", engineSettings{URI: w.uri(), Home: install(t, "engines")})
 	configs := map[string]*string{
 		"remote.storage.enable": new("true"), "segment.ms": new("1000"), "cleanup.policy": new("compact"),
-		"remote.storage.iceberg.value.format": new("json"),
+		"remote.storage.iceberg.value.format": new("json"), "remote.storage.iceberg.column.prefix": new(""),
 	}
 	if _, err := w.admin.CreateTopic(t.Context(), 2, 1, configs, "prices"); err != nil {
 		t.Fatal(err)

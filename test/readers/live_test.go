@@ -30,6 +30,7 @@ func (w *world) readsLiveTables(t *testing.T, all []*engine) {
 func (w *world) createLive(t *testing.T, name, policy string) {
 	configs := map[string]*string{
 		"remote.storage.enable": new("true"), "remote.storage.iceberg.value.format": new("json"), "cleanup.policy": &policy,
+		"remote.storage.iceberg.column.prefix": new(""),
 	}
 	must(w.admin.CreateTopic(t.Context(), partitions, 1, configs, name))(t)
 }

@@ -74,27 +74,33 @@ func oddRecords(t *testing.T, b *harness.Broker, args []string, settle func()) {
 		s.run(strings.Join(values, "\n"), "produce", "trips", "--partition", "1")
 		settle()
 	}
+	expectMisfits := func(want string) {
+		t.Helper()
+		if got := s.misfits(b, "trips"); got != want {
+			t.Errorf("misfits:\n%s\nwant:\n%s", got, want)
+		}
+	}
+	const query = "SELECT max(km) AS a, count(km) AS b, typeof(max(day)) AS c FROM trips"
 	expect := func(row, misfits string) {
 		t.Helper()
-		if got := s.misfits(b, "trips"); got != misfits {
-			t.Errorf("misfits:\n%s\nwant:\n%s", got, misfits)
-		}
-		got := s.run("", "sql", "--csv", "SELECT max(km) AS a, count(km) AS b, typeof(max(day)) AS c FROM trips")
-		if got != "a,b,c\n"+row+",DATE\n" {
+		expectMisfits(misfits)
+		if got := s.run("", "sql", "--csv", query); got != "a,b,c\n"+row+",DATE\n" {
 			t.Errorf("the query gave %q, want %s", got, row)
 		}
 	}
 
-	send(`{"km":999}`, `{"km":1000}`)
-	expect("1000,2", "")
+	send(usual(10, `{"km":%d}`)...)
+	expect("10,10", "")
 	send(`{"km":""}`, `<km/>`)
-	const missing, notJSON = `1:2 km="" missing` + "\n", "1:3 = not_json"
-	expect("1000,2", missing+notJSON)
+	const missing, notJSON = `1:10 km="" missing` + "\n", "1:11 = not_json"
+	expect("10,10", missing+notJSON)
 
 	send(`{"km":5}`, `{"km":"far"}`)
 	s.run("", "sql", "FROM trips")
-	expect("far,5", notJSON+"\n"+`1:5 km="far" text`)
-	const report = "the column km is text instead of long, because of the record at offset 5 of partition 1"
+	expectMisfits(missing + notJSON + "\n" + `1:13 km="far" odd`)
+	s.expectFailure(1, `"far" at offset 13 of partition 1`, "sql", query)
+
+	const report = "such as text among numbers, are null in the column km"
 	page := must(http.Get(b.URL("/topics/trips/table")))(t)
 	defer page.Body.Close()
 	diagnosis := s.doctor(b, args...)
@@ -105,8 +111,8 @@ func oddRecords(t *testing.T, b *harness.Broker, args []string, settle func()) {
 	}
 	awaitLogged(t, b, report)
 
-	s.run("", strings.Fields(regexp.MustCompile(`instead: korvet (.*)`).FindStringSubmatch(diagnosis)[1])...)
-	expect("1000,3", missing+notJSON+"\n"+`1:5 km="far" unconverted`)
+	s.run("", strings.Fields(regexp.MustCompile(`to keep the type[^;]*, run: korvet ([^;]*)`).FindStringSubmatch(diagnosis)[1])...)
+	expect("10,11", missing+notJSON+"\n"+`1:13 km="far" unconverted`)
 	if got := s.misfits(b, "trips", "--reason", "not_json,unconverted", "--limit", "1"); got != notJSON {
 		t.Errorf("the first of two reasons: %s", got)
 	}

@@ -18,6 +18,10 @@ import (
 
 const fromSchemas = "remote.storage.iceberg.value.format=schema"
 
+// withoutPrefix keeps the names of Kafka's columns in a typed table. The engines' sessions select and delete rows by
+// the columns named partition and offset.
+const withoutPrefix = "remote.storage.iceberg.column.prefix="
+
 // createTiered creates a tiered topic of one partition whose records leave Redis once they are copied.
 func (w *world) createTiered(name string, settings ...string) {
 	configs := map[string]*string{"remote.storage.enable": new("true"), "segment.ms": new("1000"), "local.retention.ms": new("1")}
@@ -179,7 +183,7 @@ func (w *world) produceOrders(topics []*orders) {
 		}
 	}
 	for _, o := range topics {
-		w.createTiered(o.topic, fromSchemas)
+		w.createTiered(o.topic, fromSchemas, withoutPrefix)
 	}
 	w.serializeInPython(topics, 25, false)
 	copied()
@@ -261,7 +265,8 @@ func (w *world) deletesOrders(t *testing.T, all []*engine, o *orders) {
 func TestEnginesReadDeclaredPaths(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "file://"+t.TempDir(), "")
-	w.createTiered("paths", "remote.storage.iceberg.columns=buyer.name:string,buyer.visits:long,price:decimal(10,2),day:date")
+	w.createTiered("paths", withoutPrefix,
+		"remote.storage.iceberg.columns=buyer.name:string,buyer.visits:long,price:decimal(10,2),day:date")
 	var rows []object
 	for range 2 {
 		for range 25 {

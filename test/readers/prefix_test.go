@@ -47,8 +47,8 @@ func (n *namesakes) next() *kgo.Record {
 func (w *world) setPrefix(topic, prefix string) {
 	w.configure(topic, topicconfig.ColumnPrefixName, prefix)
 	eventually(w.t, func() error {
-		if first := w.describeFiles(topic).Columns[0].Name; first != prefix+"partition" {
-			return fmt.Errorf("the first column is %s", first)
+		if columns := w.describeFiles(topic).Columns; !slices.Contains(columns, describedColumn{prefix + "partition", "int"}) {
+			return fmt.Errorf("the columns are %v", columns)
 		}
 		return nil
 	})
@@ -133,7 +133,7 @@ func (n *namesakes) deleteByFields(all []*engine) {
 func TestEnginesFollowNamesThatPassToOtherColumns(t *testing.T) {
 	n := &namesakes{world: newWorld(t, "file://"+t.TempDir(), "",
 		"--korvet.storage.remote.iceberg.merge.enabled=false", "--korvet.storage.remote.iceberg.key-bloom-filter=true")}
-	n.createTiered(namesakesTopic, "remote.storage.iceberg.columns=timestamp:timestamp")
+	n.createTiered(namesakesTopic, "remote.storage.iceberg.columns=timestamp:timestamp", withoutPrefix)
 	all := engines(t, engineSettings{URI: n.uri()})
 	n.copyRecords(10, n.next)
 	n.copyRecords(10, n.next)
@@ -168,7 +168,7 @@ func TestEnginesFollowNamesThatPassToOtherColumns(t *testing.T) {
 
 func TestPrintedConditionsUseTheServersPrefix(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, "file://"+t.TempDir(), "", "--korvet.storage.remote.iceberg.column-prefix=_kafka_")
+	w := newWorld(t, "file://"+t.TempDir(), "", "--korvet.storage.remote.iceberg.column-prefix=server_")
 	s := newShell(t, w.broker)
 	w.createTiered("visits", "remote.storage.iceberg.value.format=json")
 	s.run(`{"partition":0,"offset":1,"who":"ada"}`+"\n"+`{"partition":0,"offset":0,"who":"bob"}`, "produce", "visits")

@@ -57,14 +57,14 @@ func TestSQLShowsTextInATerminal(t *testing.T) {
 	s.run("", "topics", "create", "notes", "--table", "json")
 	s.run(`{"n":1}`, "produce", "notes", "--key", "Müller", "--header", "city=Köln")
 	s.run("\xff\xfd\na\x1b[2J\nb\u009b\nc\u202e", "produce", "notes")
-	const query = "SELECT key, value, headers FROM notes"
+	const query = "SELECT _kafka_key, _kafka_value, _kafka_headers FROM notes"
 	readable := []string{"Müller", `{"n":1}`, "Köln", `\xFF\xFD`, `a\x1B[2J`, `b\xC2\x9B`, `c\xE2\x80\xAE`}
 
 	terminal := s.inTerminal()
 	s.expectParts(terminal.run("", "sql", "SET threads = 1; "+query+"; -- all"), readable...)
 	s.expectParts(terminal.run("", "sql", s.save("notes.sql", query)), readable...)
-	s.expectParts(terminal.run("", "sql", "SELECT upper(decode(key)), n, n FROM notes"), "MÜLLER")
-	s.expectParts(terminal.run("SELECT korvet_text(key) FROM notes;\n.quit\n", "sql"), "korvet_text(COLUMNS(*))", "Müller")
+	s.expectParts(terminal.run("", "sql", "SELECT upper(decode(_kafka_key)), n, n FROM notes"), "MÜLLER")
+	s.expectParts(terminal.run("SELECT korvet_text(_kafka_key) FROM notes;\n.quit\n", "sql"), "korvet_text(COLUMNS(*))", "Müller")
 
 	s.expectParts(terminal.run("", "sql", "--csv", query), `M\xC3\xBCller`)
 	s.expectParts(s.run("", "sql", query), `M\xC3\xBCller`)
@@ -88,7 +88,7 @@ func TestSQLPrintsCSVForSpreadsheets(t *testing.T) {
 	s.run("", "topics", "create", "notes", "--table", "json")
 	s.run(`Müller|{"n":-1.5,"note":"=1+1"}`+"\n"+`@a|{"n":2.5}`+"\n\xff|"+`{"note":"it's \\x22,\nNULL"}`, "produce", "notes", "-K", "|")
 
-	const query = `SELECT key, n AS "-n", note, NULL AS z FROM notes ORDER BY n DESC`
+	const query = `SELECT _kafka_key AS key, n AS "-n", note, NULL AS z FROM notes ORDER BY n DESC`
 	const want = "\ufeff" + `"key","'-n","note","z"` + "\r\n" + `"'@a",2.5,,` + "\r\n" + `"Müller",-1.5,"'=1+1",` + "\r\n" +
 		`"\xFF",,"it's \x22,` + "\nNULL\",\r\n"
 	s.expectCSV(want, "", "--spreadsheet", query)
@@ -109,7 +109,7 @@ func TestSQLGivesTheSpellingOfNames(t *testing.T) {
 	t.Parallel()
 	s := startShell(t)
 	for _, topic := range []string{"page-views", "shop.Orders", "2024"} {
-		s.run("", "topics", "create", topic, "--table", "json")
+		s.run("", "topics", "create", topic, "--table", "raw")
 	}
 
 	for _, c := range []struct{ query, wrong, right string }{
@@ -124,13 +124,12 @@ func TestSQLGivesTheSpellingOfNames(t *testing.T) {
 	}
 }
 
-func TestSQLWarnsOfColumnsThatMislead(t *testing.T) {
+func TestSQLWarnsOfNamesThatMeanKafkasColumns(t *testing.T) {
 	t.Parallel()
 	s := startShell(t)
-	s.run("", "topics", "create", "Rides", "--table", "json")
-	s.run(`{"timestamp":"2014-07-01","km":1}`+"\n"+`{"km":"far"}`, "produce", "Rides")
+	s.run("", "topics", "create", "Rides", "--table", "json", "--config", withoutPrefix)
+	s.run(`{"timestamp":"2014-07-01","km":1}`, "produce", "Rides")
 	const shadowed = "write value_timestamp in queries, or give fields their own names with 'korvet topics alter Rides "
-	const retyped = "columns=km:long"
 
 	expect := func(query string, warnings ...string) {
 		t.Helper()
@@ -144,9 +143,9 @@ func TestSQLWarnsOfColumnsThatMislead(t *testing.T) {
 	}
 	expect("SELECT min(timestamp) FROM rides; SELECT max(timestamp) FROM rides", shadowed)
 	expect("SELECT count(*), 'km', max(value_timestamp::TIMESTAMP) FROM rides")
-	expect(`SELECT max(km) FROM "Rides"; SELECT min(km) FROM rides`, retyped)
-	expect("FROM rides", retyped)
-	s.expectParts(s.inTerminal().run(strings.Repeat("SELECT 1 FROM rides;\n", 2)+".quit\n", "sql"), shadowed, retyped)
+	expect(`SELECT max(timestamp) FROM "Rides"; SELECT min(timestamp) FROM rides`, shadowed)
+	expect("FROM rides")
+	s.expectParts(s.inTerminal().run(strings.Repeat("SELECT 1 FROM rides;\n", 2)+".quit\n", "sql"), shadowed)
 
 	s.run("", "topics", "alter", "Rides", "--config", "remote.storage.iceberg.column.prefix=_kafka_")
 	expect("SELECT timestamp, _kafka_timestamp FROM rides")

@@ -2,6 +2,7 @@ package readers_test
 
 import (
 	"errors"
+	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
@@ -99,16 +100,22 @@ func TestCodesInCSVStayExactInSQL(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.storage.remote.path=file://" + t.TempDir()}})
 	s := newShell(t, b)
-	s.run("", "topics", "create", "parts", "--table", "json")
+	s.run("", "topics", "create", "parts", "piped", "--table", "json")
 
-	// The codes come long after the rows from which the types are inferred.
-	file := "zip;version;lot;id;price\r\n" + strings.Repeat("7;1.10;5;1;0,50\r\n", 12_000) + "007;1.1;1E5;12345678901234567891;1,25"
-	s.run(file, "produce", "parts", "--format", "csv")
+	// The codes come long after the rows from which the types of a pipe are inferred.
+	rows := "zip;version;lot;id;price\r\n" + strings.Repeat("7;1.10;5;1;0,50\r\n", 12_000) + "007;1.1;1E5;12345678901234567891;1,25"
+	const query = "SELECT zip, version, lot, id, sum(price) AS sum FROM %s GROUP BY ALL ORDER BY zip"
+	const want = "zip,version,lot,id,sum\n007,1.1,1E5,12345678901234567891,1.25\n7,1.10,5,1,6000.0\n"
 
-	got := s.run("", "sql", "--csv", "SELECT zip, version, lot, id, sum(price) AS sum FROM parts GROUP BY ALL ORDER BY zip")
-	if want := "zip,version,lot,id,sum\n007,1.1,1E5,12345678901234567891,1.25\n7,1.10,5,1,6000.0\n"; got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
-	}
+	s.run("", "produce", "parts", "--format", "csv", "--file", s.save("parts.csv", rows))
+	s.expectCSV(want, "", fmt.Sprintf(query, "parts"))
+
+	_, said, _ := s.try(rows, "produce", "piped", "--format", "csv")
+	s.expectParts(said, `"zip"`, `"lot"`)
+	s.expectFailure(1, "columns=zip:string", "sql", fmt.Sprintf(query, "piped"))
+
+	s.run("", "topics", "alter", "piped", "--config", "remote.storage.iceberg.columns=zip:string,lot:string")
+	s.expectCSV(want, "", fmt.Sprintf(query, "piped"))
 }
 
 func TestConvertedDatesAndAmountsCompareAndSumInSQL(t *testing.T) {

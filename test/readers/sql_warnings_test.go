@@ -115,7 +115,7 @@ func (a *asker) expectLiveAndCopied(answers ...answer) {
 	a.expect("korvet.", answers...)
 }
 
-func TestMisleadingAnswersFromJSONComeWithTheirCure(t *testing.T) {
+func TestTimesInJSONAreTypedAndNamesOfAnyCaseShareAColumn(t *testing.T) {
 	t.Parallel()
 	a := newAsker(t)
 	a.create("logins", "json",
@@ -123,42 +123,37 @@ func TestMisleadingAnswersFromJSONComeWithTheirCure(t *testing.T) {
 			`"line":"2026-03-01 09:30:00 started"}`,
 		`{"utc":"2026-03-01T19:30:00Z","local":"","zoned":"2026-03-01T10:00:00+01:00","day":"2026-10-02",`+
 			`"line":"2026-03-01 19:30:00 stopped"}`)
-	a.create("payments", "json", `{"Amount":1,"n":1}`, `{"amount":10,"n":1}`)
+	a.create("payments", "json", `{"Amount":1}`, `{"amount":10}`)
+
+	a.expectLiveAndCopied(
+		answer{"SELECT count(*) FROM @logins WHERE utc >= '2026-03-01 18:00:00'", "1", ""},
+		answer{"SELECT max(hour(local)) FROM @logins", "9", ""},
+		answer{"SELECT count(*) FROM @logins WHERE day > '2026-3-1'", "1", ""},
+		answer{"SELECT hour(max(zoned)) FROM @logins", "14", ""},
+		answer{"SELECT max(line) FROM @logins", "2026-03-01 19:30:00 stopped", ""},
+		answer{"SELECT sum(amount) FROM @payments", "11", ""},
+	)
+}
+
+func TestMisleadingAnswersFromJSONComeWithTheirCure(t *testing.T) {
+	t.Parallel()
+	a := newAsker(t)
 	a.create("clicks", "json", `{"n":1}`, `[{"n":1},{"n":1}]`)
 	a.create("orders", "raw", `{"item":"lamp"}`)
 
 	a.expectLiveAndCopied(
-		answer{"SELECT count(*) FROM @logins WHERE utc >= '2026-03-01 18:00:00'", "2", "iceberg.columns=utc:timestamp"},
-		answer{"SELECT count(*) FROM @logins WHERE utc::TIMESTAMPTZ >= '2026-03-01 18:00:00'", "1", ""},
-		answer{"SELECT date_trunc('hour', local) FROM @logins", "", "iceberg.columns=local:timestamp_ntz"},
-		answer{"SELECT count(*) FROM @logins WHERE day > '2026-3-1'", "0", "iceberg.columns=day:date"},
-		answer{"SELECT max(zoned) FROM @logins", "2026-03-01T10:00:00+01:00", "'korvet tables convert logins'"},
-		answer{"SELECT max(utc) FROM @logins WHERE line > '2026' AND day > '2026-03-01'", "2026-03-01T19:30:00Z", ""},
-
-		answer{"SELECT sum(amount) FROM @payments", "1", "write coalesce(Amount, amount_2)"},
-		answer{"SELECT sum(coalesce(Amount, amount_2) * n) FROM @payments", "11", ""},
-
 		answer{"SELECT sum(n) FROM @clicks", "", "korvet tables misfits clicks --reason not_json"},
 		answer{"SELECT count(*) FROM @clicks", "2", ""},
 
 		answer{"SELECT count(value->>'item') FROM @orders", "", "write decode(value)"},
 		answer{"SELECT decode(value)->>'item' FROM @orders", "lamp", ""},
 	)
-
-	const declared = "remote.storage.iceberg.columns=utc:timestamp,local:timestamp_ntz,zoned:string"
-	a.run("", "topics", "alter", "logins", "--append-config", declared)
-	a.expect("",
-		answer{"SELECT count(*) FROM logins WHERE utc >= '2026-03-01 18:00:00' AND zoned > '2'", "1", ""},
-		answer{"SELECT max(hour(local)) FROM logins", "9", ""},
-	)
 }
 
-func TestAnAutoTableIsNotToldToConvert(t *testing.T) {
+func TestSQLNamesItsTimeZoneForANestedTime(t *testing.T) {
 	t.Parallel()
 	a := newAsker(t)
-	a.create("sales", "auto", `{"buyer":{"seen":"2026-03-01T20:00:00Z"},"sold":"2026-03-01T09:30:00Z"}`)
-
-	a.expect("", answer{"SELECT count(*) FROM sales WHERE sold > '2026-03-01 18:00:00'", "0", ""})
+	a.create("sales", "auto", `{"buyer":{"seen":"2026-03-01T20:00:00Z"}}`)
 
 	_, said, _ := a.with("TZ=Asia/Shanghai").try("", "sql", "SELECT s.buyer.seen::DATE FROM sales s")
 	if !strings.Contains(said, "Asia/Shanghai") {

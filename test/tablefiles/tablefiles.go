@@ -85,14 +85,49 @@ func readEntries(list string, pathOf func(string) string) (all []iceberg.Manifes
 
 // EachRow reads some columns of a Parquet file, row by row.
 func EachRow(path string, columns []string, take func(position int64, v [][]parquet.Value) error) error {
-	data, err := os.ReadFile(path)
+	f, err := open(path)
 	if err != nil {
 		return err
 	}
+	return eachRow(path, f, columns, take)
+}
+
+// partitionID is the field id of Kafka's column partition.
+const partitionID = 1
+
+// EachRecord is EachRow for Kafka's columns of a data file. Their names are given without the file's prefix.
+func EachRecord(path string, columns []string, take func(position int64, v [][]parquet.Value) error) error {
+	f, err := open(path)
+	if err != nil {
+		return err
+	}
+
+	prefix := ""
+	for _, column := range f.Root().Columns() {
+		if column.ID() == partitionID {
+			prefix = strings.TrimSuffix(column.Name(), "partition")
+		}
+	}
+	var names []string
+	for _, column := range columns {
+		names = append(names, prefix+column)
+	}
+	return eachRow(path, f, names, take)
+}
+
+func open(path string) (*parquet.File, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
 	f, err := parquet.OpenFile(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	return f, nil
+}
+
+func eachRow(path string, f *parquet.File, columns []string, take func(position int64, v [][]parquet.Value) error) (err error) {
 	index := map[int]int{}
 	for i, column := range f.Schema().Columns() {
 		if n := slices.Index(columns, strings.Join(column, ".")); n >= 0 {

@@ -157,7 +157,11 @@ func (s *loadedTable) rewritten(ctx context.Context, d iceberg.DataFile, keep fu
 		return nil, err
 	}
 	var body bytes.Buffer
-	w, rows := datafile.NewWriter(&body, partition, datafile.Options{PageBytes: 64 << 10, RowGroupBytes: 1 << 20, CreatedBy: "an engine", Typed: s.typed}), int64(0)
+	w := datafile.NewWriter(&body, partition, datafile.Options{
+		PageBytes: 64 << 10, RowGroupBytes: 1 << 20, CreatedBy: "an engine", Typed: s.typed,
+		Names: typedcolumns.FixedNames(s.table.Schema()),
+	})
+	var rows int64
 	q := datafile.Request{Bytes: 1 << 20}
 	for done := false; err == nil && !done; {
 		q.Offset, done, err = f.Read(ctx, src, q, func(r *datafile.Row) bool {

@@ -37,7 +37,9 @@ func TestEnginesCannotChangeTypedColumns(t *testing.T) {
 					return err == nil && s.table.Metadata().Properties()["korvet.end.0"] == strconv.Itoa(len(values))
 				})
 			}
-			for change, to := range map[string]datafile.Cell{"city": {Valid: true, Bytes: []byte("x")}, "n to null": {}, "n": {Valid: true, Float: -1}, "list": {Valid: true, Bytes: []byte("[]")}} {
+			for change, to := range map[string]datafile.Cell{
+				"city": {Valid: true, Bytes: []byte("x")}, "n to null": {}, "n": {Valid: true, Float: -1}, "list to empty": {Valid: true},
+			} {
 				column, _, _ := strings.Cut(change, " ")
 				err := w.rewriteAll(e, func(s *loadedTable, r *datafile.Row) {
 					i := slices.IndexFunc(s.typed, func(c datafile.Column) bool { return c.Name == column })

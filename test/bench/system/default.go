@@ -22,8 +22,6 @@ type Default struct {
 	Previous bool     // Program is the last release
 	Keep     bool     // Close leaves Dir in place
 
-	TableFormat string // the value format of the table that StartTable makes
-
 	broker   *process
 	redisPID int
 }

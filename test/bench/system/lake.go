@@ -36,7 +36,7 @@ type CreateTopic func(topic string, partitions int32, settings map[string]*strin
 func (d *Default) StartTable(create CreateTopic, topic string, partitions int32) error {
 	settings := map[string]*string{
 		"remote.storage.enable":               new("true"),
-		"remote.storage.iceberg.value.format": new(d.TableFormat),
+		"remote.storage.iceberg.value.format": new("auto"),
 	}
 	maps.Copy(settings, lagSettings())
 	maps.Copy(settings, d.TopicSettings())
@@ -49,7 +49,7 @@ func (d *Default) TableMetadata(ctx context.Context, topic string) ([]byte, erro
 }
 
 // TypesValues implements Lake.
-func (d *Default) TypesValues() bool { return d.TableFormat == "auto" }
+func (d *Default) TypesValues() bool { return true }
 
 // DataDir implements Lake.
 func (d *Default) DataDir() string { return d.Dir }

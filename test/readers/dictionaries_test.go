@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -93,7 +94,9 @@ func TestEnginesReadChunksThatOutgrowTheirDictionary(t *testing.T) {
 	var records []*kgo.Record
 	for i := range count {
 		rows = append(rows, changingRow(i))
-		records = append(records, &kgo.Record{Topic: topic, Value: must(json.Marshal(rows[i]))(t)})
+		sent := maps.Clone(rows[i])
+		sent["at"] = fmt.Sprint(sent["at"], "Z")
+		records = append(records, &kgo.Record{Topic: topic, Value: must(json.Marshal(sent))(t)})
 	}
 	w.copyAsOneFile(topic, count, func() {
 		if err := w.client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {

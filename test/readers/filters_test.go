@@ -36,9 +36,10 @@ const (
 func filterRow(t *testing.T, i int) (*kgo.Record, map[string]string) {
 	const layout = "2006-01-02 15:04:05.000"
 	at := time.UnixMilli(1_700_000_000_000 + int64(i)*1001).UTC()
+	seen := at.Add(time.Hour).Format(layout)
 	fields := map[string]any{
 		"city": []string{"Rome", "Oslo", "", "Llanfairpwllgwyngyll", "Zürich", "東京"}[i/40%6], "n": i - 700, "ok": i%300 < 100,
-		"tags": []int{i % 5}, "seen": at.Add(time.Hour).Format(layout), "price": i % 50, "title": i % 20, "cost": i % 9, "filler": filler(i),
+		"tags": []int{i % 5}, "seen": seen + "Z", "price": i % 50, "title": i % 20, "cost": i % 9, "filler": filler(i),
 	}
 	if i >= filterRows/3 {
 		fields["price"] = float64(i%50) / 4
@@ -60,6 +61,7 @@ func filterRow(t *testing.T, i int) (*kgo.Record, map[string]string) {
 	for name, v := range fields {
 		row[name] = fmt.Sprint(v)
 	}
+	row["seen"] = seen
 	return r, row
 }
 

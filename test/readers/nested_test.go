@@ -236,7 +236,7 @@ func TestEnginesReadWhatSerializersWrote(t *testing.T) {
 		})
 	}
 	t.Run("rows that engines delete", func(t *testing.T) { w.deletesOrders(t, all, topics[0]) })
-	if out := w.tables(t, "describe", topics[0].topic); strings.Contains(out, "JSON FIELD") || !strings.Contains(out, "map<string, long>") {
+	if out := w.tables(t, "describe", topics[0].topic); !strings.Contains(out, "map<string, long>") {
 		t.Errorf("tables describe printed:\n%s", out)
 	}
 }
@@ -288,7 +288,7 @@ func TestEnginesReadDeclaredPaths(t *testing.T) {
 			checkFilters(t, e, "paths", rows, map[string]string{"buyer_visits": "long", "price": "decimal"})
 		})
 	}
-	if out := w.tables(t, "describe", "paths"); !strings.Contains(out, "JSON FIELD") {
+	if out := w.tables(t, "describe", "paths"); !strings.Contains(out, `"buyer.name"`) {
 		t.Errorf("tables describe printed:\n%s", out)
 	}
 }

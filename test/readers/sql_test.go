@@ -111,10 +111,10 @@ func TestCodesInCSVStayExactInSQL(t *testing.T) {
 	s.expectCSV(want, "", fmt.Sprintf(query, "parts"))
 
 	_, said, _ := s.try(rows, "produce", "piped", "--format", "csv")
-	s.expectParts(said, `"zip"`, `"lot"`)
+	s.expectParts(said, `"zip"`, `"version"`, `"lot"`)
 	s.expectFailure(1, "columns=zip:string", "sql", fmt.Sprintf(query, "piped"))
 
-	s.run("", "topics", "alter", "piped", "--config", "remote.storage.iceberg.columns=zip:string,lot:string")
+	s.run("", "topics", "alter", "piped", "--config", "remote.storage.iceberg.columns=zip:string,version:string,lot:string")
 	s.expectCSV(want, "", fmt.Sprintf(query, "piped"))
 }
 

@@ -72,6 +72,7 @@ func TestAllRowsOfAFileDecideTheTypesOfAnAutoTable(t *testing.T) {
 	}{
 		{"7", "007", true, `"7" "007" "7"`, `line 10002: column "v" is text, because "007"`},
 		{"7", "007", false, `7 "007" 7`, "--text-column v keeps the whole column as text"},
+		{"1.10", "1.1", false, "1.10 1.1 1.10", "may be codes, but the table has them as numbers"},
 		{"1/2/2026", "1/13/2026", true, `"2026-01-02" "2026-01-13" "2026-01-02"`, ""},
 		{"1/2/2026", "1/13/2026", false, `"1/2/2026" "1/13/2026" "1/2/2026"`, "--date-order"},
 		{"1/13/2026", "13/1/2026", true, `"1/13/2026" "13/1/2026" "1/13/2026"`, "--date-column v"},

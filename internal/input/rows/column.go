@@ -56,6 +56,7 @@ type column struct {
 	fractions    fractions
 	sawNullAlias bool
 	sawNullText  bool
+	sawCodes     bool
 	unit         string      // of the amounts so far
 	dates        *dateColumn // nil unless the cells are converted to dates
 }
@@ -79,10 +80,14 @@ func (c *column) appendCell(out []byte, line int, cell string) ([]byte, error) {
 	}
 
 	value, err := c.infer(out, trimmed)
-	if err == nil && c.fractions.areCodes() && !c.keepsKind {
+	mayBeCode := err == nil && c.fractions.areCodes()
+	if mayBeCode && !c.keepsKind {
 		err = errVersion
 	}
 	switch {
+	case err == nil && mayBeCode:
+		c.warnOfCodes(line, trimmed)
+		return value, nil
 	case err == nil:
 		return value, nil
 	case c.keepsKind && c.inferred != 0:
@@ -92,6 +97,17 @@ func (c *column) appendCell(out []byte, line int, cell string) ([]byte, error) {
 		c.becomeText(line, trimmed, err)
 	}
 	return appendString(out, cell), nil
+}
+
+// warnOfCodes says that a column stays numeric although 1.1 and 1.10 may mean different things in it.
+func (c *column) warnOfCodes(line int, text string) {
+	if c.sawCodes {
+		return
+	}
+
+	c.sawCodes = true
+	c.sink.Warn("codes "+c.name, fmt.Sprintf("line %d: column %q: %.40q %v, but the table has them as numbers; %s keeps "+
+		"the whole column as text", line, c.name, text, errVersion, Option("--text-column", c.name)))
 }
 
 // learn infers the kind from the first rows before any is sent, so that 10115 is text if 01067 follows it.

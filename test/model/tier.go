@@ -21,6 +21,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
+	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
 	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )
 
@@ -96,6 +97,7 @@ func (w *world) openTier(log *slog.Logger) *tier {
 	if err != nil {
 		panic(err) // opening our own directory cannot fail
 	}
+	opened.Schemas = &tiertest.Schemas{} // Random bytes can look like a schema's id.
 	t := &tier{Tier: opened, pausableStore: &pausableStore{Store: opened.Store, remote: &w.remote, left: -1}}
 	t.cut = storetest.NewCut(t.pausableStore)
 	t.Now, t.Store = w.clock, t.cut

@@ -109,7 +109,7 @@ func (w *world) copierDependencies(redis *redisstream.Store, t *tier, log *slog.
 	return copying.Dependencies{
 		Redis: redis, Tables: copying.NewTables(t.Tier, w.store.Tables, remote.CreateTable),
 		Settings: func() copying.Settings { return w.remote.copies },
-		Observer: &w.done, Log: log, Version: "model", Objects: t.objects(),
+		Observer: &w.done, Log: log, Version: "model", Objects: t.objects(), Schemas: t.Schemas,
 		Keys: keyindex.New(w.remote.indexBytes),
 		Dictionaries: dictionary.New(dictionarySettings(), dictionary.Dependencies{
 			Store: dictionary.RedisStore{Local: redis}, Observer: nopObserver{}, Log: log, Now: time.Now,
@@ -124,13 +124,15 @@ func (w *world) killWorker() {
 	w.dead.Store(w.worker.owner, true)
 }
 
-// notJSONWarning is expected in every program, because a topic with the format json also gets random bytes.
-const notJSONWarning = "because the value is not a JSON object"
+// randomValueWarnings are expected in every program, because a topic with typed columns also gets random bytes.
+var randomValueWarnings = []string{
+	"because the value is not a JSON object", "because the registry does not have the value's schema",
+}
 
 // unexpectedWarnings returns the storage worker's log without the lines that the program expects.
 func (w *world) unexpectedWarnings() string {
 	lines := slices.DeleteFunc(slices.Collect(strings.Lines(w.worker.log.String())), isHelperWarning)
-	expected := append([]string{notJSONWarning}, w.expectedWarnings...)
+	expected := slices.Concat(randomValueWarnings, w.expectedWarnings)
 	return strings.Join(slices.DeleteFunc(lines, func(line string) bool {
 		return slices.ContainsFunc(expected, func(text string) bool { return strings.Contains(line, text) })
 	}), "")

@@ -63,7 +63,7 @@ func TestLiveTablesHaveEveryAcknowledgedRecord(t *testing.T) {
 		"shared": {"storage.layout=shared"}, "latest": {"cleanup.policy=compact"},
 	}
 	for topic, settings := range topics {
-		createJSONTopic(t, client, topic, 2, settings...)
+		createJSONTopic(t, client, topic, 2, append(settings, "remote.storage.iceberg.column.prefix=")...)
 	}
 	var all []string
 	for round := range 6 {
@@ -91,7 +91,7 @@ func TestLiveTablesHaveEveryAcknowledgedRecord(t *testing.T) {
 			if topic == "latest" {
 				want = newest
 			}
-			if got := liveRows(t, p.Brokers[round%2], topic, "_kafka_key", "round"); !slices.Equal(got, want) {
+			if got := liveRows(t, p.Brokers[round%2], topic, "key", "round"); !slices.Equal(got, want) {
 				t.Fatalf("round %d: %s has %q, want %q", round, topic, got, want)
 			}
 		}

@@ -116,7 +116,7 @@ func createTable(b tab, a api) {
 	b.see("#rows td:nth-child(6)", "9007199254740993")
 	b.see("#rows td:nth-child(7)", markup)
 	// The topic has the default target lag, so only the page's request can cause this copy.
-	b.see(".summary:not(:has(#first-copy))", "")
+	b.see(".summary:not(:has(#first-copy)) .stats", "Copied rows1")
 	a.expect(`POST /topics/returns/messages {"value":"{\"note\":\"not copied\"}"}`, 200)
 	b.see("#rows tr:first-child td:nth-child(7)", "not copied")
 	b.click("[data-table=auto]", "Change")

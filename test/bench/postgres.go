@@ -20,7 +20,7 @@ import (
 const (
 	resultRows  = 1_000_000
 	resultQuery = `SELECT event_id, _kafka_timestamp, country, page, quantity, amount FROM events`
-	resultTable = `CREATE TABLE events (event_id text, "timestamp" timestamptz, country text, page text, quantity bigint, amount float8)`
+	resultTable = `CREATE TABLE events (event_id text, _kafka_timestamp timestamptz, country text, page text, quantity bigint, amount float8)`
 	// queriesPerRound are timed together, because one takes only some milliseconds.
 	queriesPerRound = 10
 )

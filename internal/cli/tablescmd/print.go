@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -114,11 +113,7 @@ func printReconciled(w io.Writer, d *inspect.Description) {
 }
 
 func printColumns(w io.Writer, d *inspect.Description) {
-	heading := "JSON FIELD"
-	if slices.ContainsFunc(d.Columns, func(c inspect.Column) bool { return c.FromSchema }) {
-		heading = "FIELD"
-	}
-	fmt.Fprintf(w, "\nCOLUMN\tTYPE\t%s\tROLE\n", heading)
+	fmt.Fprintln(w, "\nCOLUMN\tTYPE\tFIELD\tROLE")
 	for _, c := range d.Columns {
 		field := "-"
 		role := output.OrDash(c.Role)

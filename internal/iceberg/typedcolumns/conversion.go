@@ -60,7 +60,7 @@ func Convert(table *iceberg.Schema, how Conversion) *iceberg.Schema {
 			s.inferAgain(c)
 		}
 	}
-	return Evolve(table, s.list)
+	return Evolve(withOptionalHeaderKey(table), s.list)
 }
 
 // retireVariants returns the fields whose primary columns lack the values of their variants.

@@ -195,6 +195,10 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 // Evolve returns a schema whose typed columns are replaced by those of a Set that was read from it. Names keep their
 // positions, new columns follow in the order of their fields, and those that are still expected come last.
 func Evolve(schema *iceberg.Schema, columns []Column) *iceberg.Schema {
+	if len(columns) == 0 && !IsTyped(schema) { // A raw table stays one.
+		return schema
+	}
+
 	typed := map[int]bool{}
 	for _, c := range NewSet(schema, 0, Limits{}).list {
 		typed[c.ID] = true

@@ -11,7 +11,7 @@ import (
 )
 
 // withBackfill returns the metadata of a copied table, with notices.BackfillProperty if a column lacks values. A pending
-// column that no file has yet leaves the primary one as complete as it was.
+// column that no file has yet leaves the primary one as complete as it was, but times must not be compared as its text.
 func (c *Catalog) withBackfill(q *call, entry metadata.Table, s *tables.State) ([]byte, error) {
 	columns := tables.TypedColumns(s.Metadata())
 	if len(columns) == 0 {
@@ -28,11 +28,12 @@ func (c *Catalog) withBackfill(q *call, entry metadata.Table, s *tables.State) (
 	}
 
 	_, incomplete := tables.LacksValues(files, s, format)
-	hasBegun := slices.ContainsFunc(s.Columns(typedcolumns.Limits{}).Replacements(), func(r typedcolumns.Replacement) bool {
-		return files.Any(func(f *manifest.File) bool { return f.HasNewerColumn(r) })
+	needsView := slices.ContainsFunc(s.Columns(typedcolumns.Limits{}).Replacements(), func(r typedcolumns.Replacement) bool {
+		getsTimes := len(r.Earlier) > 0 && typedcolumns.ParsesTimes(&r.Earlier[0].Column, &r.Pending.Column)
+		return getsTimes || files.Any(func(f *manifest.File) bool { return f.HasNewerColumn(r) })
 	})
 
-	if len(incomplete) == 0 && !hasBegun {
+	if len(incomplete) == 0 && !needsView {
 		return s.Raw(), nil
 	}
 	return withProperties(s.Raw(), func(properties map[string]string) { notices.SetBackfill(properties, incomplete) })

@@ -116,7 +116,7 @@ func TestADryRunListsWhatAnUpgradeConverts(t *testing.T) {
 
 	w.broker.Upgrade()
 	w.expectEverywhere(s, "SELECT value::VARCHAR FROM changes", "7")
-	w.awaitAnswer(columnsQuery("korvet.changes"), "id BIGINT, value BIGINT, _op VARCHAR, _kafka_offset BIGINT, _kafka_value BLOB")
+	w.awaitAnswer(columnsQuery("korvet.changes"), "_op VARCHAR, id BIGINT, value BIGINT, _kafka_offset BIGINT, _kafka_value BLOB")
 	w.awaitAnswer(columnsQuery("korvet.visits"), "Day DATE, user_agent VARCHAR, offset BIGINT, timestamp TIMESTAMP WITH TIME ZONE, value BLOB")
 	w.expectEverywhere(s, "SELECT (max(day) - min(day))::VARCHAR FROM visits", "1")
 	if out := s.run("", "upgrade", "--dry-run"); strings.Contains(out, "will be rewritten") {
@@ -142,8 +142,8 @@ func TestAConversionKeepsWhatOnlyTheCellsOfAHistoryHave(t *testing.T) {
 	})
 
 	w.broker.Upgrade()
-	w.awaitAnswer("SELECT concat_ws(' ', sum(n), max(began), typeof(any_value(\"to\"))) FROM korvet.history",
-		"45150 2026-03-01 08:00:00.123456+00 STRUCT(zip BIGINT)")
+	w.awaitAnswer("SELECT concat_ws(' ', sum(n), max(began)) FROM korvet.history", "45150 2026-03-01 08:00:00.123456+00")
+	w.awaitAnswer("SELECT column_type FROM (DESCRIBE korvet.history) WHERE column_name = 'to'", "STRUCT(zip BIGINT)")
 	w.tables(t, "rewrite", "history")
 	w.expectEverywhere(s, "SELECT concat_ws(' ', max(began_retired), count(*) FILTER (to_retired LIKE '%N1%')) FROM korvet.history",
 		"2026-03-01T10:00:00.123456789+02:00 1")

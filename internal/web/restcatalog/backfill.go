@@ -29,8 +29,8 @@ func (c *Catalog) withBackfill(q *call, entry metadata.Table, s *tables.State) (
 
 	_, incomplete := tables.LacksValues(files, s, format)
 	needsView := slices.ContainsFunc(s.Columns(typedcolumns.Limits{}).Replacements(), func(r typedcolumns.Replacement) bool {
-		getsTimes := len(r.Earlier) > 0 && typedcolumns.ParsesTimes(&r.Earlier[0].Column, &r.Pending.Column)
-		return getsTimes || files.Any(func(f *manifest.File) bool { return f.HasNewerColumn(r) })
+		getsTimes := func(c typedcolumns.Column) bool { return typedcolumns.ParsesTimes(&c.Column, &r.Pending.Column) }
+		return slices.ContainsFunc(r.Earlier, getsTimes) || files.Any(func(f *manifest.File) bool { return f.HasNewerColumn(r) })
 	})
 
 	if len(incomplete) == 0 && !needsView {

@@ -48,6 +48,7 @@ func convert(
 	set := typedcolumns.NewSet(schema, max(how.LastID, schema.HighestFieldID()), topic.Limits)
 	set.SetDecoding(decoding)
 	decideTypes(ctx, t, files, set)
+	set = set.Pruned(func(id int) bool { return id <= how.LastID })
 	return typedcolumns.Evolve(schema, set.Columns()), []table.Update{table.NewSetPropertiesUpdate(properties)}, nil
 }
 

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +14,21 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
+
+// anyMark begins each mark of a table. An old release names the first that it does not know, in no fixed order.
+const anyMark = "korvet.epochs.needs-format-"
+
+// requireMark checks that a table in a folder has had a mark.
+func requireMark(t *testing.T, dir, mark string) {
+	t.Helper()
+	hasMark := func(file string) bool {
+		text, _ := os.ReadFile(file) // A cleanup may have removed it.
+		return strings.Contains(string(text), "korvet.epochs."+mark)
+	}
+	if !slices.ContainsFunc(must(filepath.Glob(dir+"/*/*/metadata/*.metadata.json"))(t), hasMark) {
+		t.Errorf("no table has the mark %s", mark)
+	}
+}
 
 // The format number in Redis is set back, so that the old release runs like a worker that was paused during the upgrade.
 func TestFormat2RefusesATableWithNestedPaths(t *testing.T) {
@@ -30,6 +46,7 @@ func TestFormat2RefusesATableWithNestedPaths(t *testing.T) {
 	produce(b, 1)
 	awaitCold(t, kadm.NewClient(connect(t, b.Addr)), 1, job.Topic)
 	b.Stop()
+	requireMark(t, dir, "needs-format-3")
 	before := dataFiles()
 
 	b.Redis.Text("HSET", "korvet:meta", "format", "2")
@@ -37,7 +54,7 @@ func TestFormat2RefusesATableWithNestedPaths(t *testing.T) {
 	produce(b, 2)
 	redistest.Eventually(t, "the old release refuses to copy", func() bool {
 		return slices.ContainsFunc(strings.Split(b.Logs(), "\n"), func(line string) bool {
-			return strings.Contains(line, "cannot copy") && strings.Contains(line, "needs-format-3")
+			return strings.Contains(line, "cannot copy") && strings.Contains(line, anyMark)
 		})
 	})
 	b.Stop()

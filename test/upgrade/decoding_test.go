@@ -44,6 +44,7 @@ func TestFormat5RefusesTablesThatItWouldDecodeOtherwise(t *testing.T) {
 	empty := &harness.Job{Seeds: []string{b.Addr}, Topic: "empty", Partitions: 1}
 	empty.Create(t, strings.Fields(coldSettings+" remote.storage.iceberg.value.format=schema")...)
 	b.Stop()
+	requireMark(t, dir, "needs-format-6-columns")
 	before := dataFiles()
 
 	b.Redis.Text("HSET", "korvet:meta", "format", "5")
@@ -52,7 +53,7 @@ func TestFormat5RefusesTablesThatItWouldDecodeOtherwise(t *testing.T) {
 		produce(topic)
 		redistest.Eventually(t, "the old release refuses to copy "+topic, func() bool {
 			return slices.ContainsFunc(strings.Split(b.Logs(), "\n"), func(line string) bool {
-				refuses := strings.Contains(line, "cannot copy") && strings.Contains(line, "needs-format-6-columns")
+				refuses := strings.Contains(line, "cannot copy") && strings.Contains(line, anyMark)
 				return refuses && strings.Contains(line, topic)
 			})
 		})

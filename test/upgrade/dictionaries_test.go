@@ -15,18 +15,15 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// expectDictionaries checks which of a table's data files have a dictionary.
-func (tt *typedTables) expectDictionaries(topic string, want ...bool) {
+// dictionaries says which of a table's data files have a dictionary.
+func (tt *typedTables) dictionaries(topic string) (got []bool) {
 	tt.Helper()
-	var got []bool
 	for _, f := range tt.describe(topic).Data {
 		data := must(os.ReadFile(strings.TrimPrefix(f.Location, "file://")))(tt.T)
 		chunks := must(parquet.OpenFile(bytes.NewReader(data), int64(len(data))))(tt.T).Metadata().RowGroups[0].Columns
 		got = append(got, slices.ContainsFunc(chunks, func(c format.ColumnChunk) bool { return c.MetaData.DictionaryPageOffset != 0 }))
 	}
-	if !slices.Equal(got, want) {
-		tt.Fatalf("the files have dictionaries: %v, want %v", got, want)
-	}
+	return got
 }
 
 // produceBatch sends a value n times in one batch, which is copied to one file.
@@ -35,7 +32,7 @@ func (tt *typedTables) produceBatch(topic, value string, n int) {
 	check(tt.T, harness.ProduceBatch(tt.T, tt.broker.Addr, topic, harness.Batch(batch.Snappy, values...)))
 }
 
-func TestFilesOfFormat6GetDictionariesOnRequest(t *testing.T) {
+func TestFilesOfFormat6GetDictionariesInARewrite(t *testing.T) {
 	const topic, each = "visits", 100
 	old := oldRelease(t, harness.Format6)
 	in := &typedTables{T: t, tier: "--korvet.storage.remote.path=file://" + t.TempDir()}
@@ -46,14 +43,16 @@ func TestFilesOfFormat6GetDictionariesOnRequest(t *testing.T) {
 	in.create(topic, coldSettings+" remote.storage.iceberg.value.format=json")
 	in.produceBatch(topic, `{"city":"Oslo","n":1}`, each)
 	in.awaitRows(topic, rows("city=Oslo n=int(1)", each))
+	if got := in.dictionaries(topic); !slices.Equal(got, []bool{false}) {
+		t.Fatalf("the release's files have dictionaries: %v", got)
+	}
 
 	in.broker.Upgrade()
 	in.produceBatch(topic, `{"city":"Oslo","n":1}`, each)
 	in.awaitRows(topic, rows("city=Oslo n=int(1)", 2*each))
-	in.expectDictionaries(topic, false, true)
 
-	if out := in.command("tables", "rewrite", topic); !strings.Contains(out, "rewrote 2 files") {
-		t.Fatal(out)
-	}
-	in.expectDictionaries(topic, true, true)
+	// The table's conversion rewrites the old file.
+	redistest.Eventually(t, "both files have a dictionary", func() bool {
+		return slices.Equal(in.dictionaries(topic), []bool{true, true})
+	})
 }

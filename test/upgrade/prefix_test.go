@@ -32,11 +32,14 @@ func (tt *typedTables) upgradeFor(topic, name, value string) {
 // requireRefusedBy sets the format back, so that the old release runs like a worker that was paused during the upgrade.
 func (tt *typedTables) requireRefusedBy(old harness.Options, topic, mark string) {
 	tt.broker.Stop()
+	_, dir, _ := strings.Cut(tt.tier, "file://")
+	requireMark(tt.T, dir, mark)
+
 	old.Redis.Text("HSET", "korvet:meta", "format", "6")
 	tt.broker = harness.Start(tt.T, old)
 	redistest.Eventually(tt.T, "the old release refuses the table", func() bool {
 		return slices.ContainsFunc(strings.Split(tt.broker.Logs(), "\n"), func(line string) bool {
-			return strings.Contains(line, topic) && strings.Contains(line, mark)
+			return strings.Contains(line, topic) && strings.Contains(line, anyMark)
 		})
 	})
 }

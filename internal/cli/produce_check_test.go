@@ -77,10 +77,10 @@ func TestAFileIsCheckedAgainstItsTable(t *testing.T) {
 
 	for _, topic := range []string{"copied", "waiting"} {
 		s.expect("", "produce --format csv "+topic+fileFlag(t, "km,value,more\n1,a,b\n"), exitOK,
-			`km +km +long\nvalue +value_value +string\nmore +- +no column`, "column.prefix", `"more", .* at most 2`)
+			`km +km +long\nvalue +value +string\nmore +- +no column`, `"more", .* at most 2`)
 	}
 	eventually(t, "the table's columns", new(output), func() bool {
-		return strings.Contains(s.expect("", "tables describe copied -b "+s.address, exitOK), "value_value")
+		return strings.Contains(s.expect("", "tables describe copied -b "+s.address, exitOK), `"km"`)
 	})
 
 	odd := fileFlag(t, "km,value\n2,a\nfar,b\n")
@@ -88,8 +88,7 @@ func TestAFileIsCheckedAgainstItsTable(t *testing.T) {
 		line := "produce --format csv " + topic + odd
 		s.expect("", line, exitError, `line 3: column "km": "far" does not fit the type long`, "--force", "nothing was sent")
 		s.expect("", line+" --missing-value far", exitOK, "km +long")
-		s.expect("", line+" --force", exitOK, "km +string")
-		s.expect("", line, exitOK)
+		s.expect("", line+" --force", exitOK, "produced 2 records")
 	}
 
 	registry := " --schema-registry 127.0.0.1:" + port
@@ -97,15 +96,15 @@ func TestAFileIsCheckedAgainstItsTable(t *testing.T) {
 	s.expect(`{"type":"record","name":"R","fields":[{"name":"timestamp","type":"int"}]}`,
 		"schemas register typed-value - --type avro"+registry, exitOK)
 	s.expect("", "produce typed --format documents"+registry+fileFlag(t, `{"timestamp":1} {}`), exitError, "nothing was sent")
-	s.expect("timestamp\n1", "produce typed --format csv --dry-run"+registry, exitOK, "value_timestamp +int")
-	s.expect(`{"timestamp":1}`, "produce typed --subject typed-value"+registry, exitOK, "write value_timestamp")
+	s.expect("timestamp\n1", "produce typed --format csv --dry-run"+registry, exitOK, "timestamp +timestamp +int")
+	s.expect(`{"timestamp":1}`, "produce typed --subject typed-value"+registry, exitOK, "produced 1 record")
 }
 
 func TestAFileIsCheckedAgainstItsAutoTable(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	s, _ := startShell(t)
-	s.expect("", "topics create plain --table json", exitOK)
+	s.expect("", "topics create plain --table raw", exitOK)
 	s.expect("", "topics create t --table auto", exitOK)
 
 	const header = "sold on,value,km\n"

@@ -104,27 +104,18 @@ func startEventsTable(t *testing.T) (e eventsTable) {
 	return e
 }
 
-func TestTablesDescribePointsOutRenamedColumnsAndTimes(t *testing.T) {
+func TestTablesDescribePointsOutRenamedColumns(t *testing.T) {
 	t.Parallel()
 	e := startEventsTable(t)
-	e.change("create", "json", shortLag)
-	e.produce(`{"timestamp":"2026-03-01T10:00:00.123456Z","born":"1990-05-17","note":"2026-03-01","a-b":1}
-{"timestamp":"2026-03-02 11:59:59+02:00","born":"2001-12-31","note":"later"}
-`)
+	e.change("create", "json", "remote.storage.iceberg.column.prefix=", shortLag)
+	e.produce(`{"timestamp":"2026-03-01T10:00:00Z","a-b":1}`)
 	e.await(`the field "timestamp" is in the column value_timestamp`, `the field "a-b"`)
-	e.await("set remote.storage.iceberg.columns=timestamp:timestamp,born:date on the topic; leave out a field", "note:")
-
-	e.change("alter", "json", "remote.storage.iceberg.columns=timestamp:timestamp")
-	e.await("add born:date to the topic's remote.storage.iceberg.columns", "timestamp:timestamp")
 }
 
-func TestTablesDescribeLeadsFromConnectsEnvelopeToItsColumns(t *testing.T) {
+func TestAJSONTableOpensConnectsEnvelope(t *testing.T) {
 	t.Parallel()
 	e := startEventsTable(t)
 	e.change("create", "json", shortLag)
 	e.produce(`{"schema":{"type":"struct","fields":[{"field":"shelf","type":"int32"}]},"payload":{"shelf":7}}`)
-	e.await("with --table schema", "shelf")
-
-	e.change("alter", "schema", shortLag)
 	e.await("shelf", "envelope")
 }

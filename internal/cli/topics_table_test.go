@@ -107,7 +107,8 @@ func startEventsTable(t *testing.T) (e eventsTable) {
 func TestTablesDescribePointsOutRenamedColumns(t *testing.T) {
 	t.Parallel()
 	e := startEventsTable(t)
-	e.change("create", "json", "remote.storage.iceberg.column.prefix=", shortLag)
+	e.change("create", "json", shortLag)
+	e.change("alter", "json", "remote.storage.iceberg.column.prefix=")
 	e.produce(`{"timestamp":"2026-03-01T10:00:00Z","a-b":1}`)
 	e.await(`the field "timestamp" is in the column value_timestamp`, `the field "a-b"`)
 }

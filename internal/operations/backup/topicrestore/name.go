@@ -95,6 +95,16 @@ func (r *Restore) checkName(ctx context.Context) error {
 	return err
 }
 
+// explainFailure returns why a step has failed. If a client has taken the name, the worker is deleting the copied files,
+// which fails a step in a way that hides that cause.
+func (r *Restore) explainFailure(ctx context.Context, failure error) error {
+	state, err := r.Target.Metadata.ReadState(ctx)
+	if err == nil && state.Topics[r.Name] != nil {
+		return r.createdMeanwhile()
+	}
+	return failure
+}
+
 // checkRecord fails once the restore has been abandoned.
 func (r *Restore) checkRecord(ctx context.Context) error {
 	all, err := r.Target.Metadata.TopicRestores(ctx)

@@ -82,7 +82,7 @@ func (r *Restore) Run(ctx context.Context) (*Result, error) {
 	}
 
 	if err := r.build(ctx); err != nil {
-		return nil, errors.Join(err, r.discard(ctx))
+		return nil, errors.Join(r.explainFailure(ctx, err), r.discard(ctx))
 	}
 
 	// An interrupt must not leave the topic half created.

@@ -194,14 +194,14 @@ func (c *session) settingRows(name string) (columns []column, rows [][][]byte, _
 		if err != nil {
 			return nil, nil, err
 		}
-		return []column{{spelled, types.Text()}}, [][][]byte{{[]byte(value)}}, nil
+		return []column{{spelled, types.Text}}, [][][]byte{{[]byte(value)}}, nil
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(c.settings.All())) {
 		spelled, value, _ := c.settings.Get(name)
 		rows = append(rows, [][]byte{[]byte(spelled), []byte(value), nil})
 	}
-	return []column{{"name", types.Text()}, {"setting", types.Text()}, {"description", types.Text()}}, rows, nil
+	return []column{{"name", types.Text}, {"setting", types.Text}, {"description", types.Text}}, rows, nil
 }
 
 // declare checks the cursor's query, which runs at the first FETCH.

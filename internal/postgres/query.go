@@ -76,7 +76,7 @@ func (c *session) parameterValues(p *portal, bind engine.Binder) (_ map[string]e
 func (p *portal) parameterValue(i int, oid uint32) (engine.Value, error) {
 	t, isKnown := types.ByOID(oid)
 	if !isKnown {
-		t = types.Text()
+		t = types.Text
 	}
 	switch {
 	case p.hasSamples && isKnown:

@@ -21,6 +21,10 @@ func From(err error) *Error {
 }
 
 func fromEngine(failed *engine.Error) *Error {
+	if e := fromRaised(failed.Message); e != nil {
+		return e
+	}
+
 	e := &Error{Message: failed.Message}
 	if failed.Position != nil {
 		e.Position = failed.Position.Offset + 1

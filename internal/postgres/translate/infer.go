@@ -96,9 +96,9 @@ func (in *inference) typeAt(i int, brackets []int) (types.Type, error) {
 	case before.Is("=>"):
 		return typeOf(pgtype.Int4OID), nil
 	case before.Is(textual), after.Is(textual), before.Is("select ,") && !isListed && after.Is("as , from"):
-		return types.Text(), nil
+		return types.Text, nil
 	case before.Is("select") && after.Class == 0:
-		return types.Text(), nil
+		return types.Text, nil
 	case before.Is("* / %"), before.Is(arithmetic) && !after.Is("* / %"):
 		return in.operandType(i, before)
 	case after.Is(arithmetic):
@@ -116,7 +116,7 @@ func (in *inference) typeAt(i int, brackets []int) (types.Type, error) {
 // typeNamedAt returns text for a name that it does not know, since the cast then reads the text.
 func (in *inference) typeNamedAt(start int) types.Type {
 	const longestName = 4 // timestamp with time zone
-	found, end := types.Text(), start
+	found, end := types.Text, start
 	var words []string
 	for i := start; len(words) < longestName && in.lexemes.At(i).Name() != ""; i++ {
 		words = append(words, in.lexemes[i].Name())
@@ -146,11 +146,11 @@ func (in *inference) listedType(i, opening int) (types.Type, error) {
 	case word.Is("any all some") && operator.Is(comparisons):
 		t, err := in.probe(opening-2, closing, "<"+misfit)
 		if t.OID == 0 {
-			t = types.Text()
+			t = types.Text
 		}
 		return t.Array(), err
 	case word.Is("any all some"):
-		return types.Text().Array(), nil
+		return types.Text.Array(), nil
 	}
 	return in.itemType(i, opening)
 }

@@ -98,6 +98,9 @@ func (t Type) parameterType(texts []string) string {
 	if t.OID == pgtype.NumericOID {
 		return engine.DecimalType(texts)
 	}
+	if t.Is(JSON, JSONB) {
+		return "JSON"
+	}
 	name, _, _ := strings.Cut(t.duckDB, ",")
 	return name
 }

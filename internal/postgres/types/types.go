@@ -20,7 +20,10 @@ type Type struct {
 	Category byte   // as in pg_type.typcategory
 	ArrayOID uint32 // 0 for an array
 	Element  *Type  // nil unless this is an array
-	Modifier int32  // holds a numeric's precision and scale, or is -1
+	Modifier int32  // holds a numeric's precision and scale or a text's length, or is -1
+
+	Decimal Decimal // of a numeric
+	Fields  []Field // of a record
 
 	// duckDB names the types whose values get this one. The first is that of parameters.
 	duckDB string
@@ -34,40 +37,54 @@ func scalar(oid, arrayOID uint32, name, sqlName string, size int16, category byt
 	}
 }
 
+// The types that are no arrays.
 var (
-	textType = scalar(pgtype.TextOID, pgtype.TextArrayOID, "text", "text", -1, 'S', "VARCHAR", &textCodec)
-	jsonType = scalar(pgtype.JSONOID, pgtype.JSONArrayOID, "json", "json", -1, 'U', "JSON", &textCodec)
+	Text    = scalar(pgtype.TextOID, pgtype.TextArrayOID, "text", "text", -1, 'S', "VARCHAR", &textCodec)
+	Varchar = scalar(pgtype.VarcharOID, pgtype.VarcharArrayOID, "varchar", "character varying", -1, 'S', "VARCHAR", &textCodec)
+	BPChar  = scalar(pgtype.BPCharOID, pgtype.BPCharArrayOID, "bpchar", "character", -1, 'S', "VARCHAR", &textCodec)
+	Name    = scalar(pgtype.NameOID, pgtype.NameArrayOID, "name", "name", 64, 'S', "VARCHAR", &textCodec)
+	Char    = scalar(pgtype.QCharOID, pgtype.QCharArrayOID, "char", `"char"`, 1, 'Z', "VARCHAR", &textCodec)
+	JSON    = scalar(pgtype.JSONOID, pgtype.JSONArrayOID, "json", "json", -1, 'U', "VARCHAR,JSON", &textCodec)
+	JSONB   = scalar(pgtype.JSONBOID, pgtype.JSONBArrayOID, "jsonb", "jsonb", -1, 'U', "VARCHAR", &textCodec)
+	Bool    = scalar(pgtype.BoolOID, pgtype.BoolArrayOID, "bool", "boolean", 1, 'B', "BOOLEAN", &boolCodec)
+	Bytea   = scalar(pgtype.ByteaOID, pgtype.ByteaArrayOID, "bytea", "bytea", -1, 'U', "BLOB", &byteaCodec)
+	UUID    = scalar(pgtype.UUIDOID, pgtype.UUIDArrayOID, "uuid", "uuid", 16, 'U', "UUID", &uuidCodec)
+
+	Int2    = scalar(pgtype.Int2OID, pgtype.Int2ArrayOID, "int2", "smallint", 2, 'N', "SMALLINT,TINYINT,UTINYINT", integerCodec(2))
+	Int4    = scalar(pgtype.Int4OID, pgtype.Int4ArrayOID, "int4", "integer", 4, 'N', "INTEGER,USMALLINT", integerCodec(4))
+	Int8    = scalar(pgtype.Int8OID, pgtype.Int8ArrayOID, "int8", "bigint", 8, 'N', "BIGINT", integerCodec(8))
+	OID     = scalar(pgtype.OIDOID, pgtype.OIDArrayOID, "oid", "oid", 4, 'N', "UINTEGER", &oidCodec)
+	Float4  = scalar(pgtype.Float4OID, pgtype.Float4ArrayOID, "float4", "real", 4, 'N', "FLOAT", floatCodec(32))
+	Float8  = scalar(pgtype.Float8OID, pgtype.Float8ArrayOID, "float8", "double precision", 8, 'N', "DOUBLE", floatCodec(64))
+	Numeric = scalar(pgtype.NumericOID, pgtype.NumericArrayOID, "numeric", "numeric", -1, 'N',
+		"VARCHAR,DECIMAL,HUGEINT,UHUGEINT,UBIGINT,BIGNUM", &numericCodec)
+
+	Date      = scalar(pgtype.DateOID, pgtype.DateArrayOID, "date", "date", 4, 'D', "DATE", &dateCodec)
+	Time      = scalar(pgtype.TimeOID, pgtype.TimeArrayOID, "time", "time without time zone", 8, 'D', "TIME", &timeCodec)
+	Interval  = scalar(pgtype.IntervalOID, pgtype.IntervalArrayOID, "interval", "interval", 16, 'T', "INTERVAL", &intervalCodec)
+	Timestamp = scalar(pgtype.TimestampOID, pgtype.TimestampArrayOID, "timestamp", "timestamp without time zone", 8, 'D',
+		"TIMESTAMP,TIMESTAMP_S,TIMESTAMP_MS,TIMESTAMP_NS", &timestampCodec)
+	Timestamptz = scalar(pgtype.TimestamptzOID, pgtype.TimestamptzArrayOID, "timestamptz", "timestamp with time zone", 8, 'D',
+		"TIMESTAMP WITH TIME ZONE", &timestamptzCodec)
+
+	// Unknown is the type of NULL, of a constant in quotes and of a parameter, until its use decides.
+	Unknown = scalar(pgtype.UnknownOID, 0, "unknown", "unknown", -2, 'X', "VARCHAR", &textCodec)
+	Void    = scalar(2278, 0, "void", "void", 4, 'P', "VARCHAR", &textCodec)
+	Record  = scalar(pgtype.RecordOID, pgtype.RecordArrayOID, "record", "record", -1, 'P', "STRUCT", &textCodec)
 
 	scalars = []Type{
-		textType, jsonType,
-		scalar(pgtype.BoolOID, pgtype.BoolArrayOID, "bool", "boolean", 1, 'B', "BOOLEAN", &boolCodec),
-		scalar(pgtype.Int2OID, pgtype.Int2ArrayOID, "int2", "smallint", 2, 'N', "SMALLINT,TINYINT,UTINYINT", integerCodec(2)),
-		scalar(pgtype.Int4OID, pgtype.Int4ArrayOID, "int4", "integer", 4, 'N', "INTEGER,USMALLINT", integerCodec(4)),
-		scalar(pgtype.Int8OID, pgtype.Int8ArrayOID, "int8", "bigint", 8, 'N', "BIGINT", integerCodec(8)),
-		scalar(pgtype.OIDOID, pgtype.OIDArrayOID, "oid", "oid", 4, 'N', "UINTEGER", &oidCodec),
-		scalar(pgtype.NumericOID, pgtype.NumericArrayOID, "numeric", "numeric", -1, 'N',
-			"DECIMAL,HUGEINT,UHUGEINT,UBIGINT,BIGNUM", &numericCodec),
-		scalar(pgtype.Float4OID, pgtype.Float4ArrayOID, "float4", "real", 4, 'N', "FLOAT", floatCodec(32)),
-		scalar(pgtype.Float8OID, pgtype.Float8ArrayOID, "float8", "double precision", 8, 'N', "DOUBLE", floatCodec(64)),
-		scalar(pgtype.ByteaOID, pgtype.ByteaArrayOID, "bytea", "bytea", -1, 'U', "BLOB", &byteaCodec),
-		scalar(pgtype.UUIDOID, pgtype.UUIDArrayOID, "uuid", "uuid", 16, 'U', "UUID", &uuidCodec),
-		scalar(pgtype.DateOID, pgtype.DateArrayOID, "date", "date", 4, 'D', "DATE", &dateCodec),
-		scalar(pgtype.TimeOID, pgtype.TimeArrayOID, "time", "time without time zone", 8, 'D', "TIME", &timeCodec),
-		scalar(pgtype.TimestampOID, pgtype.TimestampArrayOID, "timestamp", "timestamp without time zone", 8, 'D',
-			"TIMESTAMP,TIMESTAMP_S,TIMESTAMP_MS,TIMESTAMP_NS", &timestampCodec),
-		scalar(pgtype.TimestamptzOID, pgtype.TimestamptzArrayOID, "timestamptz", "timestamp with time zone", 8, 'D',
-			"TIMESTAMP WITH TIME ZONE", &timestamptzCodec),
-		scalar(pgtype.IntervalOID, pgtype.IntervalArrayOID, "interval", "interval", 16, 'T', "INTERVAL", &intervalCodec),
-
-		scalar(pgtype.VarcharOID, pgtype.VarcharArrayOID, "varchar", "character varying", -1, 'S', "VARCHAR", nil),
-		scalar(pgtype.BPCharOID, pgtype.BPCharArrayOID, "bpchar", "character", -1, 'S', "VARCHAR", nil),
-		scalar(pgtype.NameOID, pgtype.NameArrayOID, "name", "name", 64, 'S', "VARCHAR", nil),
-		scalar(pgtype.JSONBOID, pgtype.JSONBArrayOID, "jsonb", "jsonb", -1, 'U', "JSON", nil),
+		Text, Varchar, BPChar, Name, Char, JSON, JSONB, Bool, Bytea, UUID, Int2, Int4, Int8, OID, Float4, Float8, Numeric,
+		Date, Time, Interval, Timestamp, Timestamptz, Void, Record,
 	}
 )
 
-// Text returns the type text.
-func Text() Type { return textType }
+// Is reports whether the type is one of some others, whatever its modifier and its form in DuckDB.
+func (t Type) Is(others ...Type) bool {
+	return slices.ContainsFunc(others, func(other Type) bool { return other.OID == t.OID })
+}
+
+// IsPreferred reports whether PostgreSQL prefers the type to others of its category.
+func (t Type) IsPreferred() bool { return t.Is(Bool, Text, OID, Float8, Timestamptz, Interval) }
 
 // Array returns the type of an array of this type's values, or this type if it is an array.
 func (t Type) Array() Type {
@@ -83,7 +100,9 @@ func (t Type) Array() Type {
 func All() []Type {
 	all := slices.Clone(scalars)
 	for _, t := range scalars {
-		all = append(all, t.Array())
+		if t.ArrayOID != 0 {
+			all = append(all, t.Array())
+		}
 	}
 	return all
 }
@@ -91,10 +110,10 @@ func All() []Type {
 // ByOID returns one of All.
 func ByOID(oid uint32) (_ Type, ok bool) {
 	for _, t := range scalars {
-		switch oid {
-		case t.OID:
+		switch {
+		case oid == t.OID:
 			return t, true
-		case t.ArrayOID:
+		case oid == t.ArrayOID && oid != 0:
 			return t.Array(), true
 		}
 	}
@@ -124,7 +143,7 @@ func Of(duckDBType string) Type {
 		parsed = parsed.Children[0]
 	}
 	if isNested(parsed) || (isList && parsed.Name == "JSON") {
-		return jsonType
+		return JSON
 	}
 
 	t := scalarOf(parsed.Name)
@@ -148,7 +167,7 @@ func scalarOf(duckDBName string) Type {
 			return t
 		}
 	}
-	return textType
+	return Text
 }
 
 // Cell is an engine.CellForm. It gives a value the form that AppendText and AppendBinary of its Type take.

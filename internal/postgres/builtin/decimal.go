@@ -1,0 +1,271 @@
+package builtin
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+)
+
+// This file computes with numerics in the form of text, such as -12.50. See types.Decimal. Their digits are taken for
+// a HUGEINT, so an exact result has at most 38, and a longer one is an error. The functions take and return SQL.
+
+const (
+	scaleOf  = `CAST(length(split_part($1, '.', 2)) AS INTEGER)`
+	digitsOf = `replace($1, '.', '')`
+
+	// maxExponent bounds the zeros that an exponent such as 1e400 stands for.
+	maxExponent = 1000
+
+	numberSyntax = `^[ \t\n\r\f\v]*([-+]?)(?:(\d+)\.?(\d*)|\.(\d+))(?:[eE]([-+]?\d+))?[ \t\n\r\f\v]*$`
+)
+
+// NumericText returns the text that PostgreSQL prints for a numeric.
+func NumericText(v Value) string {
+	if v.Type.Decimal.IsFixed {
+		return "CAST(" + v.SQL + " AS VARCHAR)"
+	}
+	return v.SQL
+}
+
+// placePoint returns the number that some digits with a sign stand for at a scale, which may be negative.
+func placePoint(digits, scale string) string {
+	return Let(func(v ...string) string {
+		return Expand(`CASE WHEN starts_with($1, '-') AND $3 <> '' THEN '-' ELSE '' END || CASE
+			WHEN $2 <= 0 THEN CASE WHEN $3 = '' THEN '0' ELSE $3 || repeat('0', -$2) END
+			WHEN length($3) > $2 THEN left($3, -$2) || '.' || right($3, $2)
+			ELSE '0.' || repeat('0', $2 - length($3)) || $3 END`, v[0], v[1], "ltrim("+v[0]+", '-0')")
+	}, "CAST("+digits+" AS VARCHAR)", scale)
+}
+
+// scaled returns a number as a HUGEINT of units at a scale that is at least its own.
+func scaled(number, scale string) string {
+	return Expand(`CAST(`+digitsOf+` || repeat('0', $2 - `+scaleOf+`) AS HUGEINT)`, number, scale)
+}
+
+// rescale rounds a number half away from zero, or else toward zero, to a scale that may be negative.
+func rescale(number, scale string, rounds bool) string {
+	return Let(func(v ...string) string {
+		dropped := Expand(scaleOf+` - $2`, v...)
+		kept := `left($1, -$2)`
+		if rounds {
+			kept = `CASE WHEN substr($1, -$2, 1) >= '5' AND $2 <= length($1) THEN CAST(CAST('0' || left($1, -$2) AS HUGEINT) + 1 AS VARCHAR) ELSE left($1, -$2) END`
+		}
+		digits := Expand(`CASE WHEN $2 <= 0 THEN $1 || repeat('0', -$2) ELSE `+kept+` END`, Expand(`ltrim(`+digitsOf+`, '-')`, v[0]), dropped)
+		return placePoint(Expand(`CASE WHEN starts_with($1, '-') THEN '-' ELSE '' END || $2`, v[0], digits), v[1])
+	}, number, scale)
+}
+
+func trimScale(number string) string {
+	return Expand(`regexp_replace($1, '\.0*$|(\.\d*[1-9])0+$', '\1')`, number)
+}
+
+// numberKey returns a text that sorts as the number does. It has the count of the whole digits before them. For a
+// negative number each digit is inverted, and a last character makes the shorter fraction the greater.
+func numberKey(number string) string {
+	return Let(func(v ...string) string {
+		digits := Expand(`lpad(CAST(length(split_part($1, '.', 1)) AS VARCHAR), 4, '0') || rtrim(replace(ltrim($1, '-'), '.', ''), '0')`, v[0])
+		return fmt.Sprintf(`CASE WHEN starts_with(%s, '-') THEN 'n' || translate(%s, '0123456789', '9876543210') || '~' ELSE 'p' || %[2]s END`,
+			v[0], digits)
+	}, number)
+}
+
+// parseNumber is the input function of numeric.
+func parseNumber(text string) string {
+	return Let(func(v ...string) string {
+		parts := Expand(`regexp_extract($1, '`+numberSyntax+`', ['sign', 'whole', 'fraction', 'bare', 'exponent'])`, v[0])
+		general := Let(func(p ...string) string {
+			exponent := Expand(`CAST(coalesce(nullif($1['exponent'], ''), '0') AS INTEGER)`, p[0])
+			digits := Expand(`replace($1['sign'], '+', '') || $1['whole'] || $1['fraction'] || $1['bare']`, p[0])
+			number := placePoint(digits, Expand(`length($1['fraction'] || $1['bare']) - $2`, p[0], exponent))
+			isSpecial := Expand(`regexp_matches($1, '(?i)^\s*(nan|[-+]?inf(inity)?)\s*$')`, v[0])
+			return Check(isSpecial, sqlstate.FeatureNotSupported, errNotFinite.Message,
+				CheckWith(Expand(`$1['whole'] || $1['bare'] = ''`, p[0]), sqlstate.InvalidTextRepresentation, invalidTextSQL(types.Numeric, v[0]),
+					Check(fmt.Sprintf("abs(%s) > %d", exponent, maxExponent), sqlstate.NumericValueOutOfRange, errOverflow.Message, number)))
+		}, parts)
+		return fmt.Sprintf(`CASE WHEN regexp_full_match(%s, '(0|-?[1-9]\d*)(\.\d+)?') THEN %[1]s ELSE %s END`, v[0], general)
+	}, text)
+}
+
+// invalidTextSQL returns SQL for the message about a text that is no value of a type.
+func invalidTextSQL(t types.Type, text string) string {
+	return fmt.Sprintf(`'invalid input syntax for type %s: "' || left(%s, 200) || '"'`, t.SQLName, text)
+}
+
+var (
+	errNotFinite = Unsupported("NaN and infinity as numeric")
+	errOverflow  = sqlstate.New(sqlstate.NumericValueOutOfRange, "value overflows numeric format")
+)
+
+// fromFloat returns the first significant digits of a DOUBLE, without zeros at the end of its fraction.
+func fromFloat(float string, digits int) string {
+	printed := Expand(Check(`NOT isfinite($1)`, sqlstate.FeatureNotSupported, errNotFinite.Message,
+		fmt.Sprintf(`printf('%%.%de', $1)`, digits-1)), float)
+	return trimScale(Let(func(v ...string) string {
+		return placePoint(Expand(`replace(split_part($1, 'e', 1), '.', '')`, v[0]),
+			Expand(fmt.Sprintf(`%d - CAST(split_part($1, 'e', 2) AS INTEGER)`, digits-1), v[0]))
+	}, printed))
+}
+
+// exactDigits is the number of digits that a DOUBLE always keeps.
+const exactDigits = 15
+
+// approximate gives a DOUBLE the scale of PostgreSQL's result.
+func approximate(float, scale string) string {
+	return rescale(fromFloat(float, exactDigits), scale, true)
+}
+
+// orApproximate uses doubles for rounded operands whose exact result would not fit.
+func orApproximate(isRounded bool, length, exact, float, scale string) string {
+	if !isRounded {
+		return exact
+	}
+	return fmt.Sprintf("CASE WHEN %s <= %d THEN %s ELSE %s END", length, types.MaxDigits, exact, approximate(float, scale))
+}
+
+// significant counts a number's digits from the first that is not zero.
+const significant = `length(ltrim(` + digitsOf + `, '-0'))`
+
+// addNumbers applies +, - or %.
+func addNumbers(operator, a, b string, isRounded bool) string {
+	return Let(func(v ...string) string {
+		scale := fmt.Sprintf("greatest(%s, %s)", Expand(scaleOf, v[0]), Expand(scaleOf, v[1]))
+		return Let(func(w ...string) string {
+			exact := placePoint("("+scaled(w[0], w[2])+" "+operator+" "+scaled(w[1], w[2])+")", w[2])
+			length := Expand(`greatest(length(ltrim(split_part($1, '.', 1), '-0')), length(ltrim(split_part($2, '.', 1), '-0'))) + $3 + 1`, w...)
+			return orApproximate(isRounded, length, exact, Expand(`CAST($1 AS DOUBLE) `+operator+` CAST($2 AS DOUBLE)`, w...), w[2])
+		}, v[0], v[1], scale)
+	}, a, b)
+}
+
+func multiplyNumbers(a, b string, isRounded bool) string {
+	return Let(func(v ...string) string {
+		scale := "(" + Expand(scaleOf, v[0]) + " + " + Expand(scaleOf, v[1]) + ")"
+		product := fmt.Sprintf("(CAST(%s AS HUGEINT) * CAST(%s AS HUGEINT))", Expand(digitsOf, v[0]), Expand(digitsOf, v[1]))
+		length := Expand(significant, v[0]) + " + " + Expand(significant, v[1])
+		return orApproximate(isRounded, length, placePoint(product, scale), Expand(`CAST($1 AS DOUBLE) * CAST($2 AS DOUBLE)`, v...), scale)
+	}, a, b)
+}
+
+// leadingGroup describes a number as PostgreSQL stores it, in groups of four digits: the position and the value of the
+// first group that is not zero.
+func leadingGroup(number string) string {
+	return Let(func(v ...string) string {
+		return Expand(`{'weight': CASE WHEN $1 = '' THEN 0 ELSE $2 >> 2 END, 'first': CAST('0' || left($1 || '000', ($2 & 3) + 1) AS INTEGER)}`,
+			Expand(`ltrim(`+digitsOf+`, '-0')`, v[0]), Expand(significant+` - `+scaleOf+` - 1 + 4000`, v[0]))
+	}, number)
+}
+
+func weightOf(group string) string {
+	return Expand(`CASE WHEN $1['first'] = 0 THEN 0 ELSE $1['weight'] - 1000 END`, group)
+}
+
+// quotientScale is the scale that PostgreSQL gives a quotient, so that it has at least 16 significant digits.
+func quotientScale(a, b string) string {
+	return Let(func(g ...string) string {
+		weight := Expand(`$1 - $2 - CASE WHEN $3['first'] <= $4['first'] THEN 1 ELSE 0 END`, weightOf(g[0]), weightOf(g[1]), g[0], g[1])
+		return fmt.Sprintf("greatest(16 - 4 * %s, %s, %s)", weight, Expand(scaleOf, a), Expand(scaleOf, b))
+	}, leadingGroup(a), leadingGroup(b))
+}
+
+func checkDivisor(isZero, body string) string {
+	return Check(isZero, sqlstate.DivisionByZero, "division by zero", body)
+}
+
+const isZeroNumber = `ltrim($2, '0.') = '' AND $1 IS NOT NULL`
+
+func divideNumbers(a, b string) string {
+	return Let(func(v ...string) string {
+		return checkDivisor(Expand(isZeroNumber, v...), Let(func(scale ...string) string {
+			shift := fmt.Sprintf("%s - %s + %s", scale[0], Expand(scaleOf, v[0]), Expand(scaleOf, v[1]))
+			dividend := Expand(`ltrim(`+digitsOf+`, '-0') || repeat('0', $2)`, v[0], shift)
+			divisor := Expand(`ltrim(`+digitsOf+`, '-0')`, v[1])
+			return Let(func(d ...string) string {
+				digits := Expand(`CASE WHEN starts_with($3, '-') <> starts_with($4, '-') THEN '-' ELSE '' END ||
+					CAST((CAST('0' || $1 AS HUGEINT) + (CAST($2 AS HUGEINT) >> 1)) // CAST($2 AS HUGEINT) AS VARCHAR)`, d[0], d[1], v[0], v[1])
+				return orApproximate(true, Expand(`greatest(length($1), length($2))`, d...), placePoint(digits, scale[0]),
+					Expand(`CAST($1 AS DOUBLE) / CAST($2 AS DOUBLE)`, v...), scale[0])
+			}, dividend, divisor)
+		}, quotientScale(v[0], v[1])))
+	}, a, b)
+}
+
+var (
+	numberPattern = regexp.MustCompile(numberSyntax)
+	specialNumber = regexp.MustCompile(`(?i)^\s*(nan|[-+]?inf(inity)?)\s*$`)
+)
+
+// plainNumber is parseNumber in the broker.
+func plainNumber(text string) (string, error) {
+	match := numberPattern.FindStringSubmatch(text)
+	switch {
+	case specialNumber.MatchString(text):
+		return "", errNotFinite
+	case match == nil:
+		return "", invalidText(types.Numeric, text)
+	}
+
+	exponent, _ := strconv.Atoi(match[5]) // It is 0 if there is none, and extreme if it is too long.
+	if exponent > maxExponent || exponent < -maxExponent {
+		return "", errOverflow
+	}
+
+	scale := len(match[3]+match[4]) - exponent
+	digits := strings.TrimLeft(match[2]+match[3]+match[4]+strings.Repeat("0", max(-scale, 0)), "0")
+	sign := ""
+	if match[1] == "-" && digits != "" {
+		sign = "-"
+	}
+
+	scale = max(scale, 0)
+	digits = strings.Repeat("0", max(scale+1-len(digits), 0)) + digits
+	return sign + strings.TrimSuffix(digits[:len(digits)-scale]+"."+digits[len(digits)-scale:], "."), nil
+}
+
+// maxFixedScale leaves a fixed numeric room for the digits before its point.
+const maxFixedScale = 18
+
+func numericLiteral(text string) (Value, error) {
+	plain, err := plainNumber(text)
+	if err != nil {
+		return Value{}, err
+	}
+
+	whole, fraction, _ := strings.Cut(strings.TrimPrefix(plain, "-"), ".")
+	t := types.Numeric
+	if len(whole+fraction) <= types.MaxDigits && len(fraction) <= maxFixedScale {
+		t = types.Fixed(len(whole+fraction), len(fraction))
+	}
+	return Value{SQL: fmt.Sprintf("CAST('%s' AS %s)", plain, t.DuckDB()), Type: t, Constant: &plain}, nil
+}
+
+// decimalOf returns the form that a type's values have as numerics.
+func decimalOf(t types.Type) types.Decimal {
+	switch {
+	case t.Is(types.Int2):
+		return types.Fixed(5, 0).Decimal
+	case t.Is(types.Int4):
+		return types.Fixed(10, 0).Decimal
+	case t.Is(types.Int8):
+		return types.Fixed(19, 0).Decimal
+	}
+	return t.Decimal
+}
+
+func commonDecimal(all []types.Type) types.Decimal {
+	common := decimalOf(all[0])
+	for _, t := range all {
+		d := decimalOf(t)
+		common.IsFixed = common.IsFixed && d.IsFixed && d.Scale == common.Scale
+		common.Precision = max(common.Precision, d.Precision)
+	}
+
+	if !common.IsFixed {
+		return types.Decimal{IsRounded: slices.ContainsFunc(all, func(t types.Type) bool { return t.Decimal.IsRounded })}
+	}
+	return common
+}

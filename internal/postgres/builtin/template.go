@@ -1,0 +1,139 @@
+package builtin
+
+import (
+	"fmt"
+	"hash/fnv"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+)
+
+var (
+	// placeholder matches $1 to $99, and the quoted texts in which they mean nothing.
+	placeholder = regexp.MustCompile(`'[^']*'|"[^"]*"|\$\d\d?`)
+
+	// unfold puts a template on one line.
+	unfold = strings.NewReplacer("\n", " ", "\t", "")
+
+	// rooted has the marks of expressions that must be computed once, or that DuckDB does not allow in a lambda.
+	rooted = []string{"SELECT ", " OVER ", "unnest(", "random(", "uuid(", aggregateMark}
+)
+
+// maxRepeatedBytes is the size up to which an argument is repeated, which is faster than a lambda for cheap ones.
+const maxRepeatedBytes = 160
+
+// Expand puts arguments into a template, in which $1 stands for the first. The result is in parentheses.
+//
+// A template may use an argument many times, and within lambdas. A long argument is then computed once, and passed to
+// a lambda, so the SQL of nested calls grows linearly. Nested calls of Expand thus name intermediate results.
+func Expand(template string, args ...string) string {
+	uses := make([]int, len(args))
+	for _, match := range placeholder.FindAllString(template, -1) {
+		if match[0] == '$' {
+			uses[indexOf(match)]++
+		}
+	}
+
+	hasLambda := strings.Contains(template, "lambda ")
+	isBound := make([]bool, len(args))
+	for i, arg := range args {
+		isBound[i] = uses[i] > 1 && (len(arg) > maxRepeatedBytes || isRooted(arg))
+		hasLambda = hasLambda || isBound[i]
+	}
+
+	variable := ""
+	var fields []string
+	operands := make([]string, len(args))
+	for i, arg := range args {
+		operands[i] = arg
+		if isBound[i] || (hasLambda && uses[i] > 0 && isRooted(arg)) {
+			if variable == "" {
+				variable = variableFor(args...)
+			}
+			fields = append(fields, fmt.Sprintf("'a%d': %s", i, arg))
+			operands[i] = fmt.Sprintf("%s['a%d']", variable, i)
+		}
+	}
+
+	body := placeholder.ReplaceAllStringFunc(unfold.Replace(template), func(match string) string {
+		if match[0] != '$' {
+			return match
+		}
+		return operands[indexOf(match)]
+	})
+	if fields == nil {
+		return "(" + body + ")"
+	}
+	return fmt.Sprintf("(list_transform([{%s}], lambda %s: %s)[1])", strings.Join(fields, ", "), variable, body)
+}
+
+func indexOf(placeholder string) int {
+	n, _ := strconv.Atoi(placeholder[1:])
+	return n - 1
+}
+
+func isRooted(sql string) bool {
+	for _, mark := range rooted {
+		if strings.Contains(sql, mark) {
+			return true
+		}
+	}
+	return false
+}
+
+// variableFor names a lambda's parameter after what it stands for. So it hides no other, and equal expressions have
+// equal SQL.
+func variableFor(sources ...string) string {
+	hash := fnv.New32a()
+	for _, source := range sources {
+		hash.Write([]byte(source))
+	}
+	return "v" + strconv.FormatUint(uint64(hash.Sum32()), 36) + "_"
+}
+
+// Let computes some expressions once. Its body gets SQL for each that it may repeat, also within lambdas.
+func Let(body func(names ...string) string, args ...string) string {
+	isPlain := true
+	for _, arg := range args {
+		isPlain = isPlain && len(arg) <= maxRepeatedBytes && !isRooted(arg)
+	}
+	if isPlain {
+		return "(" + body(args...) + ")"
+	}
+
+	variable := variableFor(args...)
+	names := make([]string, len(args))
+	fields := make([]string, len(args))
+	for i, arg := range args {
+		names[i] = fmt.Sprintf("%s['a%d']", variable, i)
+		fields[i] = fmt.Sprintf("'a%d': %s", i, arg)
+	}
+	return fmt.Sprintf("(list_transform([{%s}], lambda %s: %s)[1])", strings.Join(fields, ", "), variable, body(names...))
+}
+
+// Each returns the list of what body makes of a list's elements.
+func Each(list string, body func(element string) string) string {
+	element := variableFor("each", list)
+	return fmt.Sprintf("list_transform(%s, lambda %s: %s)", list, element, body(element))
+}
+
+// Check returns SQL that raises an error where a condition is true, and is body elsewhere. Both may be templates.
+//
+// It fails by a cast, since DuckDB neither folds nor pushes down an expression with error() in it, and would then read
+// every file of a table. sqlstate.From finds the code and the message in the cast's error.
+func Check(condition string, code sqlstate.Code, message, body string) string {
+	return CheckWith(condition, code, Quote(message), body)
+}
+
+// CheckWith is Check with SQL for the message.
+func CheckWith(condition string, code sqlstate.Code, message, body string) string {
+	return fmt.Sprintf("CASE WHEN CAST(CASE WHEN %s THEN '%s%s ' || %s END AS BOOLEAN) THEN NULL ELSE %s END",
+		condition, sqlstate.RaisedMark, code, message, body)
+}
+
+// Unsupported returns the error for what PostgreSQL has and korvet lacks.
+func Unsupported(format string, args ...any) *sqlstate.Error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "korvet does not support "+format, args...)
+}

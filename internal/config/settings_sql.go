@@ -47,7 +47,8 @@ func sqlSettings() []setting {
 			doc: "Where queries put the rows that do not fit into their memory. If it is empty, they use `spill` in the " +
 				"data directory of a child Redis, or else the system's temporary directory."},
 		{name: "korvet.sql.spill-bytes", def: "4GB", field: func(c *Config) any { return &c.SQL.SpillBytes },
-			check: between(0, 1<<50), doc: "How much one query may put there. 0 turns spilling off."},
+			check: between(0, 1<<50), doc: "How much one query may put there, and how much the unread results of the " +
+				"[PostgreSQL port](postgres.md#limits) may take together. 0 turns spilling off."},
 		{name: sqlConcurrentName, def: "4", field: func(c *Config) any { return &c.SQL.MaxConcurrent }, check: between(1, 256),
 			doc: "Queries that a broker runs at a time, of which one user gets all but one. The " +
 				"default is lower if `korvet.memory-budget` is below 1GB."},

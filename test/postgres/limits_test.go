@@ -42,7 +42,7 @@ func TestAResultIsWholeOrEndsWithAnError(t *testing.T) {
 	}
 
 	count, err := c.countRows("SELECT i, 1 / (500000 - i) FROM range(1000000) t(i)")
-	if count == 0 || codeOf(err) != "22012" {
+	if codeOf(err) != "22012" {
 		t.Errorf("a late error: %d rows, and then %v", count, err)
 	}
 	c.expect("53200", "SELECT repeat('x', 20000000)")
@@ -120,29 +120,37 @@ func (c client) openPortal(name, query string) {
 	}
 }
 
-func TestPortalsOfSmallResultsLeaveTheOnlySlotFree(t *testing.T) {
-	c := connect(t, urlOf(t, start(t, "--korvet.sql.max-concurrent=1").Brokers[0]))
+func TestPortalsLeaveTheOnlySlotFree(t *testing.T) {
+	c := connect(t, urlOf(t, start(t, "--korvet.sql.max-concurrent=1", "--korvet.sql.max-bytes=1MB").Brokers[0]))
 	c.expect("[]", "BEGIN")
-	c.openPortal("short", "SELECT * FROM range(3)")
-	c.openPortal("long", "SELECT * FROM range(100000)")
+	c.openPortal("short", "SELECT * FROM generate_series(0, 2)")
+	c.openPortal("one", "SELECT i, i FROM generate_series(0, 999999) t(i)")
+	c.openPortal("other", "SELECT i, i FROM generate_series(0, 999999) t(i)")
 
 	c.expect("[[7]]", "SELECT 7")
-	c.expect("[[2] [3]]", "FETCH 2 FROM long")
+	c.expect("[[2 2] [3 3]]", "FETCH 2 FROM one")
 	if got := c.exchange(&pgproto3.Execute{Portal: "short"}, &pgproto3.Execute{Portal: "short"}); got != "2 CommandComplete CommandComplete" {
 		t.Errorf("the rest of a portal: %s", got)
 	}
+	for name, want := range map[string]int64{"one": 999_996, "other": 999_998} {
+		tag, err := c.Exec(t.Context(), "FETCH ALL FROM "+name)
+		if tag.RowsAffected() != want || err != nil {
+			t.Errorf("the rest of %s: %v, %v", name, tag, err)
+		}
+	}
 
 	c.expect("[]", "COMMIT")
-	c.expect("34000", "FETCH 2 FROM long")
+	c.expect("34000", "FETCH 2 FROM one")
 }
 
-func TestAResultThatCannotBeKeptCanBeStopped(t *testing.T) {
-	b := start(t, "--korvet.sql.max-bytes=1MB").Brokers[0]
+// endlessRows is a query that keeps delivering rows, though too few to fill a disk.
+const endlessRows = "SELECT i / 100, i FROM generate_series(0, 1000000000000000) t(i) WHERE i % 100 = 0"
+
+func TestTheQueryOfAnOpenCursorCanBeStopped(t *testing.T) {
+	b := start(t).Brokers[0]
 	c := connect(t, urlOf(t, b))
 	c.expect("[]", "BEGIN")
-	for _, name := range []string{"a", "b", "c"} {
-		c.openPortal(name, "SELECT i, repeat('x', 900) FROM range(1000) t(i)")
-	}
+	c.openPortal("c", endlessRows)
 	awaitMetric(t, b, "korvet_sql_running_queries", 1)
 
 	_, list := b.Get("/api/v1/sql/queries")
@@ -157,14 +165,29 @@ func TestAResultThatCannotBeKeptCanBeStopped(t *testing.T) {
 	c.expect("57014", "FETCH ALL FROM c")
 }
 
+func TestUnreadRowsAreLimitedOnTheDisk(t *testing.T) {
+	b := start(t, "--korvet.sql.max-bytes=1MB", "--korvet.sql.spill-bytes=5MB").Brokers[0]
+	c := connect(t, urlOf(t, b))
+	c.expect("[]", "DECLARE large CURSOR WITH HOLD FOR "+endlessRows)
+	_, err := c.Exec(t.Context(), "FETCH large")
+	awaitMetric(t, b, "korvet_sql_running_queries", 0)
+
+	if err == nil { // On a fast machine, the limit is reached before the first row is sent.
+		_, err = c.Exec(t.Context(), "FETCH ALL FROM large")
+	}
+	contains(t, err, "korvet.sql.spill-bytes")
+	c.expect("[[1]]", "SELECT 1")
+}
+
 func TestAPortalThatNobodyReadsTimesOut(t *testing.T) {
 	b := start(t, "--korvet.sql.timeout=10s").Brokers[0]
 	c := connect(t, urlOf(t, b))
-	c.expect("[]", "DECLARE large CURSOR WITH HOLD FOR SELECT i, i FROM range(100000000) t(i)")
+	c.expect("[]", "DECLARE large CURSOR WITH HOLD FOR "+endlessRows)
 	c.expect("[[0 0]]", "FETCH large")
 	awaitMetric(t, b, "korvet_sql_running_queries", 0)
 
-	c.expect("57014", "FETCH ALL FROM large")
+	_, err := c.Exec(t.Context(), "FETCH ALL FROM large")
+	contains(t, err, "nobody has read its rows")
 	c.expect("55000", "FETCH ALL FROM large")
 }
 

@@ -47,7 +47,7 @@ func (e *Engine) attempt(j *job, size size) error {
 	if j.output.isStream() {
 		g = g.forStream()
 	}
-	if err := e.execute(j, g); err != nil {
+	if err := e.execute(j, g, ticket); err != nil {
 		return err
 	}
 
@@ -86,8 +86,8 @@ func (e *Engine) awaitTurn(j *job, size size) (*schedule.Ticket, error) {
 	return ticket, err
 }
 
-func (e *Engine) execute(j *job, g grant) error {
-	ctx, cancel := e.withTimeout(j, g)
+func (e *Engine) execute(j *job, g grant, ticket *schedule.Ticket) error {
+	ctx, cancel := e.withTimeout(j, g, ticket)
 	defer cancel()
 
 	s, err := e.pool.acquire(owner{j.caller, j.dialectSetup()}, g)
@@ -111,12 +111,32 @@ func (e *Engine) execute(j *job, g grant) error {
 }
 
 // withTimeout starts the time limit of one attempt. A stream in the size whole keeps other large queries waiting, so it
-// gets no more time than they do.
-func (e *Engine) withTimeout(j *job, g grant) (context.Context, context.CancelFunc) {
-	timeout, setting := e.settings.timeout(), "korvet.sql.timeout"
-	if j.output.isStream() && g.size != whole {
-		timeout, setting = time.Duration(e.settings.StreamTimeoutMs)*time.Millisecond, "korvet.sql.stream-timeout"
+// gets no more time than they do. A cursor's query that is delivering rows at its limit gets a stream's time, if the
+// slots that streams share have room for it.
+func (e *Engine) withTimeout(j *job, g grant, ticket *schedule.Ticket) (context.Context, context.CancelFunc) {
+	usual, long := e.settings.timeout(), e.settings.streamTimeout()
+	errUsual, errLong := errTimeout(usual, "korvet.sql.timeout"), errTimeout(long, "korvet.sql.stream-timeout")
+	_, feedsCursor := j.output.(*feed)
+	switch {
+	case j.output.isStream() && g.size != whole:
+		return context.WithTimeoutCause(j.ctx, long, errLong)
+	case !feedsCursor || g.size == whole || long <= usual:
+		return context.WithTimeoutCause(j.ctx, usual, errUsual)
 	}
-	return context.WithTimeoutCause(j.ctx, timeout,
-		failure(Timeout, "the query was stopped after %s (%s): filter it by time, or read fewer columns", timeout, setting))
+
+	limited, cancel := context.WithTimeoutCause(j.ctx, long, errLong)
+	ctx, stop := context.WithCancelCause(limited)
+	timer := time.AfterFunc(usual, func() {
+		if !j.output.hasBegun() || !e.scheduler.MakeLong(ticket) {
+			stop(errUsual)
+		}
+	})
+	return ctx, func() {
+		timer.Stop()
+		cancel()
+	}
+}
+
+func errTimeout(limit time.Duration, setting string) *Error {
+	return failure(Timeout, "the query was stopped after %s (%s): filter it by time, or read fewer columns", limit, setting)
 }

@@ -11,12 +11,11 @@ import (
 	"net/http"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/query/install"
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/schedule"
+	"github.com/korvet-io/korvet/internal/query/spool"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/audit"
 )
@@ -33,6 +32,10 @@ type Limits struct {
 }
 
 func (l Limits) timeout() time.Duration { return time.Duration(l.TimeoutMs) * time.Millisecond }
+
+func (l Limits) streamTimeout() time.Duration {
+	return time.Duration(l.StreamTimeoutMs) * time.Millisecond
+}
 
 // Settings configures an Engine. Its functions must be safe for concurrent use.
 type Settings struct {
@@ -77,20 +80,16 @@ type Engine struct {
 	scheduler *schedule.Scheduler
 	pool      pool
 	jobs      jobs
-	// sizes has the queries that were too large for the size small, and largeResults those that a cursor could not hold.
-	sizes        *recentQueries[size]
-	largeResults *recentQueries[bool]
-	// heldBytes is the memory for the complete results that cursors have not read yet.
-	heldBytes *semaphore.Weighted
+	sizes     *recentSizes
+	spools    *spool.Store // has the rows that cursors have not read yet
 }
 
 // New returns an engine, which must be closed.
 func New(s Settings) *Engine {
 	e := &Engine{settings: s, scheduler: schedule.New(s.Concurrent)}
-	e.sizes = newRecentQueries[size]()
-	e.largeResults = newRecentQueries[bool]()
+	e.sizes = newRecentSizes()
 	e.pool.settings = &e.settings
-	e.heldBytes = semaphore.NewWeighted(2 * s.MaxBytes)
+	e.spools = spool.NewStore(spool.Settings{MemoryBytes: 2 * s.MaxBytes, DiskBytes: s.SpillBytes, Dir: s.SpillDir, SpareDisk: s.SpareDisk})
 	return e
 }
 

@@ -1,177 +1,100 @@
 package engine
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/query/result"
-	"github.com/korvet-io/korvet/internal/security"
-	"github.com/korvet-io/korvet/internal/util/wait"
+	"github.com/korvet-io/korvet/internal/query/spool"
 )
 
-// errNeedsStream ends an attempt whose output has become a stream.
-var errNeedsStream = errors.New("the result is too large to hold")
+// openingDelay is how long a query may go on printing before its cursor opens. Most queries end within it, and until
+// then one that runs out of memory can be run again with more.
+const openingDelay = 100 * time.Millisecond
 
-const (
-	// partBytes is how much of a held result a cursor gets at a time.
-	partBytes = 64 << 10
-	// maxDroppedResults, times Limits.MaxBytes, is how much of a result that cannot be held is still read and dropped.
-	// Ending the query sooner means killing its process, and a new one takes longer to start.
-	maxDroppedResults = 8
-)
-
-// feed is the output that supplies a cursor. Nobody knows a result's size in advance. Most are small, and a stream would
-// have one thread and wait for the slots that streams share. So the first attempt holds the result, within the limits
-// of Engine.Run. If it does not fit, the query runs again as a stream.
+// feed is the output that supplies a cursor. It puts the result into a spool as fast as DuckDB prints it, so the query's
+// slots never wait for the reader.
 type feed struct {
-	engine *Engine
-	cursor *Cursor
+	spools *spool.Store
 	form   CellForm
 
-	execution *execution
-	columns   []result.Column
-	warnings  []string
-	isLarge   bool
+	// These are those of the current attempt. They stay as they are once the cursor is open.
+	spool    *spool.Spool // nil before the first fetch
+	columns  []result.Column
+	warnings []string
 
-	streamedBytes int64
-	// The stream fills one buffer while the cursor copies the other.
-	filling, sent []byte
-
-	held      []byte
-	heldBytes int64 // including those that were dropped
-	isKept    bool  // the result outlasts the query, and is counted in Engine.heldBytes
+	printsSince time.Time // zero before the attempt's first part
+	isOpen      atomic.Bool
+	opened      chan struct{} // closed when isOpen is set
 }
 
-// feed runs a query, and returns when the cursor has taken its last row.
-func (e *Engine) feed(ctx context.Context, q Query, form CellForm, c *Cursor) error {
-	user := security.CallerFrom(ctx).Principal
-	f := &feed{engine: e, cursor: c, form: form, isLarge: e.largeResults.lookUp(user, q.Text)}
-	if err := e.run(ctx, q, f); err != nil {
-		return err
-	}
-
-	// With other parameters, the result may be small again. The cursor has yet to count the rows of its last part.
-	if f.isLarge {
-		isStillLarge := f.streamedBytes > e.settings.MaxBytes || c.rowsRead.Load() > int64(e.settings.MaxRows/2)
-		e.largeResults.remember(user, q.Text, isStillLarge)
-	}
-
-	if !f.isKept {
-		return nil
-	}
-
-	defer e.heldBytes.Release(f.heldBytes)
-	timeout := time.Duration(e.settings.StreamTimeoutMs) * time.Millisecond
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
-		failure(Timeout, "the result was not read within %s (korvet.sql.stream-timeout)", timeout))
-	defer cancel()
-	return f.sendHeld(ctx)
-}
-
-func (f *feed) isStream() bool     { return f.isLarge }
-func (f *feed) hasBegun() bool     { return f.cursor.Columns != nil }
+func (*feed) isStream() bool       { return false }
+func (f *feed) hasBegun() bool     { return f.isOpen.Load() }
 func (*feed) finish(time.Duration) {}
 
 func (f *feed) fetch(x *execution, columns []result.Column) error {
-	f.execution = x
+	f.discard()
+	f.spool = f.spools.New()
 	f.columns = columns
 	f.warnings = x.warnings()
-	f.held = nil
-	f.heldBytes = 0
+	f.printsSince = time.Time{}
 	if x.statement.explain != "" {
-		return f.holdPlan()
+		return f.fetchPlan(x)
 	}
 
 	cells := make([]string, len(columns))
 	for i, column := range columns {
 		cells[i] = f.form(column.Type, fmt.Sprintf("#%d", i+1))
 	}
-	selection := "SELECT " + strings.Join(cells, ", ") + " FROM "
-	if f.isLarge {
-		return x.session.copyOutput(csvStatement(selection+x.statement.source()), writerFunc(f.stream))
-	}
-	return f.holdRows(fmt.Sprintf("%s(FROM %s LIMIT %d)", selection, x.statement.source(), x.settings.MaxRows+1))
+	query := "SELECT " + strings.Join(cells, ", ") + " FROM " + x.statement.source()
+	return x.session.copyOutput(csvStatement(query), writerFunc(func(part []byte) error { return f.add(x, part) }))
 }
 
-func (f *feed) holdRows(query string) error {
-	x := f.execution
-	err := x.session.copyOutput(csvStatement(query), writerFunc(f.hold))
-	if err != nil && !errors.Is(err, errNeedsStream) {
-		return err
-	}
-
-	if f.heldBytes > x.settings.MaxBytes || countRows(f.held) > x.settings.MaxRows {
-		f.isLarge = true
-		return errNeedsStream
-	}
-	x.settings.Throttle(x.job.caller, 0, len(f.held)) // The pause falls on the caller's next query.
-	return f.keepOrSend()
-}
-
-func (f *feed) hold(part []byte) error {
-	limit := f.execution.settings.MaxBytes
-	f.heldBytes += int64(len(part))
-	switch {
-	case f.heldBytes <= limit:
-		f.held = append(f.held, part...)
-	case f.heldBytes > maxDroppedResults*limit:
-		return errNeedsStream
-	}
-	return nil
-}
-
-// holdPlan gives each line of the plan a row, as PostgreSQL does.
-func (f *feed) holdPlan() error {
-	plan, err := f.execution.drawPlan()
+// fetchPlan gives each line of the plan a row, as PostgreSQL does.
+func (f *feed) fetchPlan(x *execution) error {
+	plan, err := x.drawPlan()
 	if err != nil {
 		return err
 	}
-	for line := range strings.SplitSeq(plan, "\n") {
-		f.held = fmt.Appendf(f.held, "\"%s\"\n", strings.ReplaceAll(line, `"`, `""`))
-	}
 
+	var rows []byte
+	for line := range strings.SplitSeq(plan, "\n") {
+		rows = fmt.Appendf(rows, "\"%s\"\n", strings.ReplaceAll(line, `"`, `""`))
+	}
 	f.columns = planColumns()
-	f.heldBytes = int64(len(f.held))
-	return f.keepOrSend()
+	return f.add(x, rows)
 }
 
 func planColumns() []result.Column { return []result.Column{{Name: "QUERY PLAN", Type: "VARCHAR"}} }
 
-// stream blocks until the cursor needs the part. Meanwhile the full pipe holds DuckDB up.
-func (f *feed) stream(part []byte) error {
-	x := f.execution
-	f.streamedBytes += int64(len(part))
-	f.cursor.open(f.columns, f.warnings)
-	if !wait.Sleep(x.visit.ctx, x.settings.Throttle(x.job.caller, 0, len(part))) {
-		return errorOfEnd(x.visit.ctx)
+func (f *feed) add(x *execution, part []byte) error {
+	if _, err := f.spool.Write(part); err != nil {
+		return x.settings.wordSpoolError(err)
 	}
 
-	f.filling, f.sent = f.sent, append(f.filling[:0], part...)
-	return f.cursor.send(x.visit.ctx, f.sent)
-}
-
-// keepOrSend lets a held result wait for its reader without the query's slots, if there is memory for that. Otherwise
-// the reader must take it within the query's time.
-func (f *feed) keepOrSend() error {
-	f.isKept = f.engine.heldBytes.TryAcquire(f.heldBytes)
-	if f.isKept {
-		return nil
+	if f.printsSince.IsZero() {
+		f.printsSince = time.Now()
 	}
-	return f.sendHeld(f.execution.visit.ctx)
-}
-
-func (f *feed) sendHeld(ctx context.Context) error {
-	f.cursor.open(f.columns, f.warnings)
-	for part := range slices.Chunk(f.held, partBytes) {
-		if err := f.cursor.send(ctx, part); err != nil {
-			return err
-		}
+	if time.Since(f.printsSince) >= openingDelay {
+		f.open()
 	}
 	return nil
+}
+
+// open lets Engine.Open return. Later calls do nothing.
+func (f *feed) open() {
+	if !f.isOpen.Swap(true) {
+		close(f.opened)
+	}
+}
+
+// discard frees the rows of an attempt that has failed before the cursor opened.
+func (f *feed) discard() {
+	if f.spool != nil {
+		f.spool.Drop(errCanceled)
+	}
 }
 
 // writerFunc is an io.Writer that takes all bytes or fails.

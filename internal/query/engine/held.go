@@ -14,6 +14,9 @@ import (
 	"github.com/korvet-io/korvet/internal/query/sqltype"
 )
 
+// errNeedsStream ends an attempt whose output has become a stream.
+var errNeedsStream = errors.New("the result is too large to hold")
+
 // heldResult is an output that the caller gets only when it is complete.
 type heldResult struct {
 	deliver func(*result.Table)

@@ -11,28 +11,28 @@ import (
 
 const (
 	maxRecentQueries = 4096
-	// factLasts lets a query return to a smaller size after its table has shrunk.
-	factLasts = 10 * time.Minute
+	// sizeLasts lets a query return to a smaller size after its table has shrunk.
+	sizeLasts = 10 * time.Minute
 )
 
-// recentQueries remembers something about queries for a while, so that a dashboard does not fail its first attempt at
-// each refresh. It holds only hashes of their text.
-type recentQueries[Fact any] struct {
+// recentSizes remembers for a while which size queries have needed, so that a dashboard does not fail its first
+// attempt at each refresh. It holds only hashes of their text.
+type recentSizes struct {
 	seed    maphash.Seed
-	byQuery *lru.Cache[uint64, dated[Fact]]
+	byQuery *lru.Cache[uint64, datedSize]
 }
 
-type dated[Fact any] struct {
-	fact  Fact
+type datedSize struct {
+	size  size
 	since time.Time
 }
 
-func newRecentQueries[Fact any]() *recentQueries[Fact] {
-	byQuery, _ := lru.New[uint64, dated[Fact]](maxRecentQueries) // It fails only for a size below 1.
-	return &recentQueries[Fact]{seed: maphash.MakeSeed(), byQuery: byQuery}
+func newRecentSizes() *recentSizes {
+	byQuery, _ := lru.New[uint64, datedSize](maxRecentQueries) // It fails only for a size below 1.
+	return &recentSizes{seed: maphash.MakeSeed(), byQuery: byQuery}
 }
 
-func (r *recentQueries[Fact]) key(user security.Principal, text string) uint64 {
+func (r *recentSizes) key(user security.Principal, text string) uint64 {
 	type query struct {
 		user security.Principal
 		text string
@@ -40,15 +40,15 @@ func (r *recentQueries[Fact]) key(user security.Principal, text string) uint64 {
 	return maphash.Comparable(r.seed, query{user, text})
 }
 
-// lookUp returns the zero value for an unknown query.
-func (r *recentQueries[Fact]) lookUp(user security.Principal, text string) (fact Fact) {
+// lookUp returns small for an unknown query.
+func (r *recentSizes) lookUp(user security.Principal, text string) size {
 	known, ok := r.byQuery.Get(r.key(user, text))
-	if ok && time.Since(known.since) <= factLasts {
-		fact = known.fact
+	if ok && time.Since(known.since) <= sizeLasts {
+		return known.size
 	}
-	return fact
+	return small
 }
 
-func (r *recentQueries[Fact]) remember(user security.Principal, text string, fact Fact) {
-	r.byQuery.Add(r.key(user, text), dated[Fact]{fact, time.Now()})
+func (r *recentSizes) remember(user security.Principal, text string, needed size) {
+	r.byQuery.Add(r.key(user, text), datedSize{needed, time.Now()})
 }

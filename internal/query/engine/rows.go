@@ -56,14 +56,6 @@ func rowLength(text []byte) int {
 	}
 }
 
-func countRows(text []byte) (rows int) {
-	for length := rowLength(text); length >= 0; length = rowLength(text) {
-		text = text[length+1:]
-		rows++
-	}
-	return rows
-}
-
 // cutCell splits the first cell off a row.
 func cutCell(row []byte) (cell, rest []byte, hasMore bool) {
 	switch comma := bytes.IndexByte(row, ','); {

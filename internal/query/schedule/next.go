@@ -18,7 +18,7 @@ func next(total int, running, waiting []*Ticket) (*Ticket, int) {
 	if free == 0 {
 		return nil, 0
 	}
-	freeForLong := max(total/2, 1) - slotsOf(running, func(t *Ticket) bool { return t.request.IsLong })
+	freeForLong := slotsFreeForLong(total, running)
 
 	slices.SortFunc(waiting, byTurn)
 	freeToOvertake := free
@@ -46,6 +46,10 @@ func next(total int, running, waiting []*Ticket) (*Ticket, int) {
 		}
 	}
 	return nil, 0
+}
+
+func slotsFreeForLong(total int, running []*Ticket) int {
+	return max(total/2, 1) - slotsOf(running, func(t *Ticket) bool { return t.request.IsLong })
 }
 
 // byTurn puts the user with the fewest slots first, and among equals the one who has waited longest.

@@ -124,6 +124,16 @@ func (s *Scheduler) enqueue(r Request) (*Ticket, error) {
 	return t, nil
 }
 
+// MakeLong counts a running query among the long ones, and reports whether their half of the slots had room for it.
+func (s *Scheduler) MakeLong(t *Ticket) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t.Slots <= slotsFreeForLong(s.slots, s.running) {
+		t.request.IsLong = true
+	}
+	return t.request.IsLong
+}
+
 // Release gives up a ticket's slots, or its place in the queue.
 func (s *Scheduler) Release(t *Ticket) {
 	s.mu.Lock()

@@ -1,4 +1,4 @@
-// Package spill keeps the folders in which DuckDB stores the rows of a query that do not fit into its memory.
+// Package spill keeps the folders and files for the rows of a query that do not fit into memory.
 package spill
 
 import (
@@ -44,6 +44,22 @@ func New(parent string) (*Folder, error) {
 			return folder, err
 		}
 	}
+}
+
+// NewFile creates a file that only this user can read. It has no name, so its space is free when it is closed or the
+// process ends.
+func NewFile(parent string) (*os.File, error) {
+	folder, err := New(parent)
+	if err != nil {
+		return nil, err
+	}
+
+	file, err := os.CreateTemp(folder.Path, "")
+	if err := errors.Join(err, folder.Remove()); err != nil {
+		_ = file.Close() // It may be nil.
+		return nil, err
+	}
+	return file, nil
 }
 
 func lock(path string) (*Folder, error) {

@@ -50,6 +50,8 @@ func (c *session) execute(p *portal, maxRows int64, describes bool) error {
 		return c.fetch(p, describes)
 	case command.Show:
 		return c.show(p, describes)
+	case command.Copy:
+		return c.copyOut(p)
 	}
 
 	tag, err := c.runCommand(p)
@@ -181,7 +183,11 @@ func (c *session) show(p *portal, describes bool) error {
 	}
 
 	for _, row := range rows {
-		c.send(&pgproto3.DataRow{Values: row}) // The binary form of a text is the same.
+		values, err := c.encodeTexts(row...)
+		if err != nil {
+			return err
+		}
+		c.send(&pgproto3.DataRow{Values: values}) // The binary form of a text is the same.
 	}
 	c.complete("SHOW")
 	return nil

@@ -13,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/korvet-io/korvet/internal/postgres/charset"
+	"github.com/korvet-io/korvet/internal/postgres/settings"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 	"github.com/korvet-io/korvet/internal/query/result"
@@ -52,10 +54,15 @@ func (c *session) sendDescription(p *portal) error {
 		return err
 	}
 
+	encoding := c.settings.Encoding()
 	fields := make([]pgproto3.FieldDescription, len(p.columns))
 	for i, column := range p.columns {
+		name, err := encoding.Encode(nil, []byte(column.name))
+		if err != nil {
+			return err
+		}
 		fields[i] = pgproto3.FieldDescription{
-			Name: []byte(column.name), DataTypeOID: column.typ.OID, DataTypeSize: column.typ.Size, TypeModifier: column.typ.Modifier,
+			Name: name, DataTypeOID: column.typ.OID, DataTypeSize: column.typ.Size, TypeModifier: column.typ.Modifier,
 		}
 		if p.resultFormats.isBinary(i) {
 			fields[i].Format = pgtype.BinaryFormatCode
@@ -124,7 +131,7 @@ func (c *session) beginResult(ctx context.Context, p, source *portal, describes 
 		return nil, err
 	}
 
-	encoder := newRowEncoder(expected, actual, p.resultFormats, c.settings.Zone())
+	encoder := newRowEncoder(expected, actual, p.resultFormats, c.settings)
 	if !describes {
 		return encoder, nil
 	}
@@ -132,7 +139,12 @@ func (c *session) beginResult(ctx context.Context, p, source *portal, describes 
 	return encoder, c.sendDescription(p)
 }
 
-func (c *session) sendRows(source *portal, encoder *rowEncoder, maxRows int64) (rows int64, _ error) {
+// rowAppender appends the message for a row.
+type rowAppender interface {
+	appendRow(dst []byte, cells [][]byte) ([]byte, error)
+}
+
+func (c *session) sendRows(source *portal, encoder rowAppender, maxRows int64) (rows int64, _ error) {
 	for ; maxRows == 0 || rows < maxRows; rows++ {
 		cells, err := source.cursor.Next()
 		if errors.Is(err, io.EOF) {
@@ -163,10 +175,16 @@ type rowEncoder struct {
 	isChanged []bool
 	formats   formats
 	zone      *time.Location
+	encoding  *charset.Encoding
 }
 
-func newRowEncoder(expected, actual []column, f formats, zone *time.Location) *rowEncoder {
-	e := &rowEncoder{columns: expected, isChanged: make([]bool, len(actual)), formats: f, zone: zone}
+func newRowEncoder(expected, actual []column, f formats, s settings.Settings) *rowEncoder {
+	e := &rowEncoder{columns: slices.Clone(expected), isChanged: make([]bool, len(actual)), formats: f, zone: s.Zone(), encoding: s.Encoding()}
+	style := s.IntervalStyle()
+	for i, column := range expected {
+		e.columns[i].typ = column.typ.InIntervalStyle(style)
+	}
+
 	integers := []uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID}
 	for i := range actual {
 		was, is := expected[i].typ.OID, actual[i].typ.OID
@@ -183,24 +201,44 @@ func (e *rowEncoder) appendRow(dst []byte, cells [][]byte) (_ []byte, err error)
 	dst = binary.BigEndian.AppendUint16(append(dst, 'D', 0, 0, 0, 0), uint16(len(cells)))
 	for i, cell := range cells {
 		dst = binary.BigEndian.AppendUint32(dst, nullLength)
-		start := len(dst)
-		switch {
-		case cell == nil:
+		if cell == nil {
 			continue
-		case e.isChanged[i]:
-			return nil, errChangedColumns
-		case e.formats.isBinary(i):
-			dst, err = e.columns[i].typ.AppendBinary(dst, cell)
-		default:
-			dst, err = e.columns[i].typ.AppendText(dst, cell, e.zone)
 		}
+
+		start := len(dst)
+		dst, err = e.appendValue(dst, i, cell)
 		if err != nil {
-			return nil, sqlstate.New(sqlstate.DataException, "cannot send a value of the column %q as %s: %.200v",
-				e.columns[i].name, e.columns[i].typ.SQLName, err)
+			return nil, err
 		}
 		binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
 	}
 
 	binary.BigEndian.PutUint32(dst[rowStart:], uint32(len(dst)-rowStart))
 	return dst, nil
+}
+
+// appendValue appends a cell that is not NULL, in its column's format and the client's encoding.
+func (e *rowEncoder) appendValue(dst []byte, i int, cell []byte) (_ []byte, err error) {
+	column := &e.columns[i]
+	isBinary := e.formats.isBinary(i)
+	start := len(dst)
+	switch {
+	case e.isChanged[i]:
+		return nil, errChangedColumns
+	case isBinary:
+		dst, err = column.typ.AppendBinary(dst, cell)
+	default:
+		dst, err = column.typ.AppendText(dst, cell, e.zone)
+	}
+
+	switch {
+	case err != nil:
+		return nil, sqlstate.New(sqlstate.DataException, "cannot send a value of the column %q as %s: %.200v",
+			column.name, column.typ.SQLName, err)
+	case !e.encoding.Converts():
+		return dst, nil
+	case isBinary:
+		return column.typ.ConvertBinary(dst[:start], dst[start:], e.encoding.Encode)
+	}
+	return e.encoding.Encode(dst[:start], dst[start:])
 }

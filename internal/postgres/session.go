@@ -135,6 +135,10 @@ func (c *session) skipBody(length int) error {
 }
 
 func (c *session) handle(message pgproto3.FrontendMessage) error {
+	if err := c.decodeTexts(message); err != nil {
+		return err
+	}
+
 	switch m := message.(type) {
 	case *pgproto3.Query:
 		return c.runScript(m.String)
@@ -161,7 +165,7 @@ func (c *session) finishMessage(kind byte, err error) {
 	}
 
 	if err != nil {
-		c.send(sqlstate.From(err).Response("ERROR"))
+		c.send(c.encodeReport(sqlstate.From(err), "ERROR"))
 		c.flush() // A Flush that follows would be skipped.
 		c.failTransaction()
 		c.skipsUntilSync = true
@@ -177,7 +181,7 @@ func (c *session) becomeReady() {
 		c.endTransaction(true)
 	}
 	for _, setting := range c.settings.Reported(c.reported) {
-		c.send(&pgproto3.ParameterStatus{Name: setting[0], Value: sqlstate.Clean(setting[1])})
+		c.send(&pgproto3.ParameterStatus{Name: setting[0], Value: c.settings.Encoding().EncodeMessage(sqlstate.Clean(setting[1]))})
 	}
 	c.reported = new(c.settings)
 
@@ -187,7 +191,7 @@ func (c *session) becomeReady() {
 
 func (c *session) warn(warning *sqlstate.Error) {
 	if c.settings.ShowsWarnings() {
-		c.send((*pgproto3.NoticeResponse)(warning.Response("WARNING")))
+		c.send((*pgproto3.NoticeResponse)(c.encodeReport(warning, "WARNING")))
 	}
 }
 

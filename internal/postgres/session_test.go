@@ -171,7 +171,7 @@ func TestWhatHasNoEffectIsRefusedOrWarnedOf(t *testing.T) {
 		"SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL READ UNCOMMITTED": "SET, I",
 		"SET search_path = sales, public":                                             "warning 01000, SET, I",
 		"SET extra_float_digits = 0":                                                  "warning 01000, SET, I",
-		"SET client_encoding = 'LATIN1'":                                              "22023, I",
+		"SET client_encoding = 'SJIS'":                                                "22023, I",
 		"SET DateStyle = 'German'":                                                    "22023, I",
 		"SET TIME ZONE 'Mars/Olympus'":                                                "22023, I",
 		"SET TIME ZONE '../../etc/passwd'":                                            "22023, I",

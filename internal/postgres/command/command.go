@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/korvet-io/korvet/internal/postgres/copyout"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
@@ -33,6 +34,7 @@ const (
 	Declare
 	Fetch
 	Close
+	Copy
 	// Nothing has nothing to do here, as with DISCARD TEMP.
 	Nothing
 	// Refused fails when it runs. Earlier statements of the same text still run, as in PostgreSQL.
@@ -46,9 +48,11 @@ type Command struct {
 	// Name is that of a setting, savepoint, cursor or prepared statement. It is empty for ALL.
 	Name string
 
-	Query      string // of Query and Declare
+	Query      string // of Query, Declare and Copy
 	Preceding  int    // the characters before Query in the client's text
 	Parameters int    // the highest $n
+	// IsQueryMadeUp is set if Query is not in the client's text, as for the COPY of a table.
+	IsQueryMadeUp bool
 
 	Values    []string // of Set; none means the default
 	IsLocal   bool     // Set lasts until the transaction ends
@@ -56,6 +60,7 @@ type Command struct {
 	Chains    bool     // Commit or Rollback begins the next transaction
 	IsHeld    bool     // the cursor of Declare outlasts its transaction
 	Rows      int64    // of Fetch; 0 is all
+	Copy      *copyout.Options
 
 	Refusal *sqlstate.Error
 }
@@ -66,6 +71,9 @@ func (c *Command) Bytes() int {
 	bytes := len(c.Tag) + len(c.Name) + len(c.Query)
 	for _, value := range c.Values {
 		bytes += stringBytes + len(value)
+	}
+	if c.Copy != nil {
+		bytes += c.Copy.Bytes()
 	}
 	return bytes
 }
@@ -116,7 +124,7 @@ func (p *parser) parse() Command {
 const (
 	writeWords = "insert update delete merge truncate create alter drop grant revoke comment security " +
 		"vacuum analyze analyse reindex cluster refresh import reassign"
-	unsupportedWords = "call checkpoint copy do execute listen load lock move notify prepare"
+	unsupportedWords = "call checkpoint do execute listen load lock move notify prepare"
 )
 
 func (p *parser) command() Command {
@@ -124,8 +132,8 @@ func (p *parser) command() Command {
 	switch {
 	case first.Is(writeWords):
 		return p.refuseWrite(first.Text)
-	case first.Is("copy") && p.copiesFrom():
-		return p.refuseWrite("COPY FROM")
+	case first.Is("copy"):
+		return p.copyCommand()
 	case first.Is(unsupportedWords):
 		return p.refuse(strings.ToUpper(first.Text))
 	case first.Is("begin start commit end rollback abort savepoint release"):
@@ -152,7 +160,7 @@ func (p *parser) query() Command {
 		c.Tag = "EXPLAIN"
 	}
 	if nestingOf(all) > maxNesting {
-		p.fail(sqlstate.New(sqlstate.StatementTooComplex, "the query has more than %d levels of brackets and CASE", maxNesting), all[0].Start)
+		p.fail(errTooDeep(), all[0].Start)
 	}
 
 	for i, l := range all {
@@ -175,6 +183,10 @@ func (p *parser) query() Command {
 
 // maxNesting bounds the recursion of a query's translation. DuckDB's own limit is 1,000 levels of any expression.
 const maxNesting = 500
+
+func errTooDeep() *sqlstate.Error {
+	return sqlstate.New(sqlstate.StatementTooComplex, "the query has more than %d levels of brackets and CASE", maxNesting)
+}
 
 func nestingOf(query sqltext.Lexemes) (deepest int) {
 	depth := 0
@@ -210,16 +222,6 @@ func writeAt(all sqltext.Lexemes, i int) string {
 		return l.Text
 	}
 	return ""
-}
-
-func (p *parser) copiesFrom() bool {
-	partners := p.rest.Partners()
-	for i := 0; i < len(p.rest); i = max(i, partners[i]) + 1 {
-		if p.rest[i].Is("from") {
-			return true
-		}
-	}
-	return false
 }
 
 // ErrReadOnly returns the error for a write.

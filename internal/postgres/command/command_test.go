@@ -16,6 +16,8 @@ func TestWritesAreToldFromColumnsWithTheirNames(t *testing.T) {
 		"EXPLAIN ANALYZE DELETE FROM t":                          true,
 		"SELECT * FROM t FOR UPDATE":                             true,
 		"COPY t (a, b) FROM STDIN":                               true,
+		"COPY (DELETE FROM t RETURNING a) TO STDOUT":             true,
+		"COPY (SELECT a FROM t) TO STDOUT":                       false,
 		"SELECT update, max(delete), (insert) FROM t":            false,
 		"SELECT count(*) delete FROM t":                          false,
 		`SELECT 'insert into', "into", t.into FROM t -- for key`: false,
@@ -32,12 +34,13 @@ func TestWritesAreToldFromColumnsWithTheirNames(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add("SELECT 'é;' ; /* ; */ DECLARE \"c;\" NO SCROLL CURSOR WITH HOLD FOR SELECT $2, $$;$$; FETCH FORWARD 5 IN c")
 	f.Add("SET SESSION a.b TO -1, 'x', E'\\n'; BEGIN ISOLATION LEVEL REPEATABLE READ; ROLLBACK TO s; COPY (a) FROM; SELECT $0 '")
+	f.Add("SELECT 'é'; COPY (SELECT ')') TO STDOUT (FORMAT csv, FORCE_QUOTE (a)); COPY BINARY s.t (a) TO STDOUT")
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, c := range Parse(text) {
 			if (c.Kind == Refused) != (c.Refusal != nil) || c.Parameters > MaxParameters {
 				t.Errorf("got %+v", c)
 			}
-			if utf8.ValidString(text) && !strings.HasPrefix(string([]rune(text)[c.Preceding:]), c.Query) {
+			if utf8.ValidString(text) && !c.IsQueryMadeUp && !strings.HasPrefix(string([]rune(text)[c.Preceding:]), c.Query) {
 				t.Errorf("%q is not at character %d", c.Query, c.Preceding)
 			}
 		}

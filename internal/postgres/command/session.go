@@ -160,8 +160,10 @@ func (p *parser) value() string {
 
 func (p *parser) cursorCommand() Command {
 	switch {
+	case p.skip("close", "all"):
+		return Command{Kind: Close, Tag: "CLOSE CURSOR ALL"}
 	case p.skip("close"):
-		return Command{Kind: Close, Tag: "CLOSE CURSOR", Name: p.nameOrAll()}
+		return Command{Kind: Close, Tag: "CLOSE CURSOR", Name: p.name()}
 	case p.skip("fetch"):
 		return p.fetch()
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/postgres/charset"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 )
 
@@ -135,6 +136,12 @@ func (s Settings) Schema() string { return schemasIn(s.value("search_path"))[0] 
 
 // Zone returns the time zone, whose name is from the IANA's list.
 func (s Settings) Zone() *time.Location { return findZone(s.value("timezone")) }
+
+// Encoding returns the client's.
+func (s Settings) Encoding() *charset.Encoding { return charset.Find(s.value("client_encoding")) }
+
+// IntervalStyle returns the name of the style in which intervals are printed, in lower case.
+func (s Settings) IntervalStyle() string { return s.value("intervalstyle") }
 
 // StatementTimeout returns 0 if there is none.
 func (s Settings) StatementTimeout() time.Duration {

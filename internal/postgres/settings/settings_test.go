@@ -22,7 +22,7 @@ func FuzzSet(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value string) {
 		for _, known := range table {
 			s, _, _ := For("ann").Set(known.name, []string{value}, false)
-			if s.Zone() == nil || s.Schema() == "" || s.StatementTimeout() < 0 {
+			if s.Zone() == nil || s.Encoding() == nil || s.Schema() == "" || s.StatementTimeout() < 0 {
 				t.Errorf("%s leaves %+v", known.name, s)
 			}
 			if _, _, err := s.Set(known.name, []string{s.value(known.name)}, true); err != nil {

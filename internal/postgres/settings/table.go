@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/postgres/charset"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/query/engine"
 )
@@ -26,11 +27,11 @@ type noEffect string
 
 func (n noEffect) Error() string { return string(n) }
 
-// table has the settings that drivers and tools use. Values that would change the form of results are refused.
+// table has the settings that drivers and tools use. A value whose effect korvet lacks is refused.
 var table = []setting{
 	{"application_name", "", true, anything},
 	{"bytea_output", "hex", false, only("hex")},
-	{"client_encoding", "UTF8", true, only("UTF8", "utf-8", "'utf-8'", "unicode", "sql_ascii")},
+	{"client_encoding", "UTF8", true, clientEncoding},
 	{"client_min_messages", "notice", false, anything},
 	{"DateStyle", "ISO, MDY", true, only("ISO, MDY", "iso", "iso,mdy", "iso, ymd", "iso, dmy")},
 	{"default_transaction_isolation", "read committed", false, isolation},
@@ -40,7 +41,7 @@ var table = []setting{
 	{"idle_in_transaction_session_timeout", "0", false, duration}, // An idle transaction holds nothing.
 	{"in_hot_standby", "off", true, nil},
 	{"integer_datetimes", "on", true, nil},
-	{"IntervalStyle", "postgres", true, only("postgres")},
+	{"IntervalStyle", "postgres", true, intervalStyle},
 	{"is_superuser", "off", true, nil},
 	{"jit", "off", false, anything},
 	{"lc_collate", "C", false, nil},
@@ -91,6 +92,23 @@ func only(value string, others ...string) func(string) (string, error) {
 		}
 		return value, nil
 	}
+}
+
+func clientEncoding(name string) (string, error) {
+	encoding := charset.Find(name)
+	if encoding == nil {
+		return "", errors.New("must be UTF8, or an encoding with one byte for each character, such as WIN1252 or LATIN1")
+	}
+	return encoding.Name, nil
+}
+
+func intervalStyle(style string) (string, error) {
+	styles := []string{"postgres", "postgres_verbose", "sql_standard", "iso_8601"}
+	style = strings.ToLower(style)
+	if !slices.Contains(styles, style) {
+		return "", errors.New("must be one of " + strings.Join(styles, ", "))
+	}
+	return style, nil
 }
 
 func isolation(level string) (string, error) {

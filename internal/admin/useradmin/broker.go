@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/kafka/scramwire"
 	"github.com/korvet-io/korvet/internal/security/users"
 )
 
@@ -41,6 +42,7 @@ func (b Broker) Apply(ctx context.Context, changes []users.Change) (map[string]e
 				{Name: c.User, Mechanism: int8(c.Mechanism), Iterations: c.Iterations, Salt: c.Salt,
 					SaltedPassword: c.SaltedPassword},
 			}
+			scramwire.SetPrepared(&req.Upsertions[0], c.SaltedPrepared)
 		}
 		resp, err := req.RequestWith(ctx, b.Client)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/kafka/scramwire"
 	"github.com/korvet-io/korvet/internal/security/users"
 )
 
@@ -46,7 +47,7 @@ func scramChanges(req *kmsg.AlterUserSCRAMCredentialsRequest) (changes []users.C
 	for _, u := range req.Upsertions {
 		parameters := users.Parameters{Mechanism: users.Mechanism(u.Mechanism), Iterations: u.Iterations}
 		changes = append(changes, users.Change{
-			User: u.Name, Parameters: parameters, Salt: u.Salt, SaltedPassword: u.SaltedPassword,
+			User: u.Name, Parameters: parameters, Salt: u.Salt, SaltedPassword: u.SaltedPassword, SaltedPrepared: scramwire.Prepared(&u),
 		})
 	}
 	return changes

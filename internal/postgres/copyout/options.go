@@ -144,7 +144,8 @@ func textOf(option string, value *ast.Node) (string, *sqlstate.Error) {
 func booleanOf(option string, value *ast.Node) (bool, *sqlstate.Error) {
 	text, _ := textOf(option, value)
 	isNumber := value.GetInteger() != nil
-	switch text = strings.ToLower(text); {
+	text = strings.ToLower(text)
+	switch {
 	case value == nil, text == "true", text == "on", isNumber && text == "1":
 		return true, nil
 	case text == "false", text == "off", isNumber && text == "0":

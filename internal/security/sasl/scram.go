@@ -54,6 +54,9 @@ func (e *scramExchange) Step(_ context.Context, message []byte) ([]byte, *securi
 	if !proven {
 		reply, proven = e.verifyRepeatedNonce(string(message))
 	}
+	if !proven {
+		reply, proven = e.verifyPrepared(string(message))
+	}
 	id, err := e.store.Finish(e.user, e.credential, proven)
 	if err != nil {
 		return nil, nil, err
@@ -93,19 +96,46 @@ func (e *scramExchange) lookup(name string) (scram.StoredCredentials, error) {
 // proof of RFC 5802, section 3. The proof still covers the server's nonce, so it cannot be replayed.
 func (e *scramExchange) verifyRepeatedNonce(clientFinal string) (serverFinal string, proven bool) {
 	bare, ok := strings.CutPrefix(e.clientFirst, "n,,")
+	if !ok {
+		return "", false
+	}
 	_, clientNonce, _ := strings.Cut(bare, ",r=")
+	return e.verifyProof(e.credential, clientFinal, clientNonce+e.nonce())
+}
+
+// verifyPrepared checks the final message of a client that has normalized a password with SASLprep.
+func (e *scramExchange) verifyPrepared(clientFinal string) (serverFinal string, proven bool) {
+	prepared, isDifferent := e.credential.AfterSASLprep()
+	if !isDifferent {
+		return "", false
+	}
+	return e.verifyProof(prepared, clientFinal, e.nonce())
+}
+
+// nonce returns the client's and the server's together.
+func (e *scramExchange) nonce() string {
 	nonce, _, _ := strings.Cut(strings.TrimPrefix(e.serverFirst, "r="), ",")
-	withoutProof := "c=biws,r=" + clientNonce + nonce
-	encoded, repeated := strings.CutPrefix(clientFinal, withoutProof+",p=")
+	return nonce
+}
+
+// verifyProof accepts only a final message with the first one's header, this nonce, and a proof for the credential.
+func (e *scramExchange) verifyProof(c users.Credential, clientFinal, nonce string) (serverFinal string, proven bool) {
+	binding, rest, _ := strings.Cut(e.clientFirst, ",")
+	authorizationID, bare, _ := strings.Cut(rest, ",")
+	header := binding + "," + authorizationID + ","
+	withoutProof := "c=" + base64.StdEncoding.EncodeToString([]byte(header)) + ",r=" + nonce
+
+	encoded, isExpected := strings.CutPrefix(clientFinal, withoutProof+",p=")
 	proof, err := base64.StdEncoding.DecodeString(encoded)
-	if !ok || !repeated || err != nil || len(proof) != len(e.credential.StoredKey) {
+	if !isExpected || err != nil || len(proof) != e.mechanism.Hash()().Size() {
 		return "", false
 	}
+
 	authMessage := bare + "," + e.serverFirst + "," + withoutProof
-	clientKey := e.mechanism.HMAC(e.credential.StoredKey, authMessage)
+	clientKey := e.mechanism.HMAC(c.StoredKey, authMessage)
 	subtle.XORBytes(clientKey, clientKey, proof)
-	if !e.credential.Accepts(clientKey) {
+	if !c.Accepts(clientKey) {
 		return "", false
 	}
-	return "v=" + base64.StdEncoding.EncodeToString(e.mechanism.HMAC(e.credential.ServerKey, authMessage)), true
+	return "v=" + base64.StdEncoding.EncodeToString(e.mechanism.HMAC(c.ServerKey, authMessage)), true
 }

@@ -59,3 +59,20 @@ func TestRepeatedNonce(t *testing.T) {
 		}
 	}
 }
+
+func TestSCRAMAcceptsAPasswordAfterSASLprep(t *testing.T) {
+	d := newDirectory(t)
+	const typed, prepared = "pa\u0308\u00a0ss", "p\u00e4 ss"
+	d.set("ann", typed, users.SHA256)
+	logIn := func(password string, edit func(string) string) string {
+		return outcome(d.scram(users.SHA256, "ann", password, edit))
+	}
+
+	var recorded string
+	expect(t, "as typed", logIn(typed, nil), "ann")
+	expect(t, "prepared", logIn(prepared, func(s string) string { recorded = s; return s }), "ann")
+	expect(t, "replayed", logIn(prepared, func(string) string { return recorded }), "rejected")
+	expect(t, "without the accent", logIn("pa ss", nil), "rejected")
+	expect(t, "changed during the login", logIn(prepared, func(s string) string { d.set("ann", "new", users.SHA256); return s }), "rejected")
+	expect(t, "after the change", logIn(prepared, nil), "rejected")
+}

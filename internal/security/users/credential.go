@@ -88,6 +88,8 @@ type Credential struct {
 	Salt      []byte `json:"salt"`
 	StoredKey []byte `json:"stored_key"`
 	ServerKey []byte `json:"server_key"`
+	// Prepared is nil if SASLprep does not change the password, or if the tool that set it did not say.
+	Prepared *PreparedKeys `json:"prepared,omitempty"`
 }
 
 // Change sets or deletes one credential of a user. A user exists while it has a credential.
@@ -96,9 +98,10 @@ type Change struct {
 	Parameters
 	Delete               bool
 	Salt, SaltedPassword []byte
+	SaltedPrepared       []byte // of the password after SASLprep; may be empty
 }
 
-// SetPassword returns the change that sets a password. Like Kafka and its clients, it does not apply SASLprep.
+// SetPassword returns the change that sets a password. SCRAM then accepts it with and without SASLprep.
 func SetPassword(user, password string, p Parameters) (Change, error) {
 	if password == "" || len(password) > maxPasswordBytes || strings.ContainsAny(password, "\x00\r\n") {
 		return Change{}, fmt.Errorf("a password must be one line of 1 to %d bytes", maxPasswordBytes)
@@ -109,7 +112,7 @@ func SetPassword(user, password string, p Parameters) (Change, error) {
 	random := make([]byte, saltEntropy)
 	rand.Read(random)
 	c := Change{User: user, Parameters: p, Salt: textSalt(random)}
-	if err := c.derive(password); err != nil {
+	if err := errors.Join(c.derive(password), c.derivePrepared(password)); err != nil {
 		return Change{}, err
 	}
 	return c, c.Validate()
@@ -169,7 +172,7 @@ func (c *Change) Validate() error {
 // credential derives the verifier. xdg-go/scram does this only from a plain password, which Kafka's protocol does not send.
 func (c *Change) credential() Credential {
 	return Credential{
-		Parameters: c.Parameters, Salt: c.Salt,
+		Parameters: c.Parameters, Salt: c.Salt, Prepared: c.preparedKeys(),
 		StoredKey: c.Mechanism.sum(c.clientKey()), ServerKey: c.Mechanism.HMAC(c.SaltedPassword, "Server Key"),
 	}
 }

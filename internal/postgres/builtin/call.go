@@ -22,6 +22,7 @@ type Call struct {
 	Rows string
 
 	document *document // for Value.document
+	constant *string   // for Value.Constant
 	err      error     // the first of Apply and As
 }
 
@@ -77,6 +78,12 @@ func (c *Call) Return(v Value) (string, error) {
 	return v.SQL, nil
 }
 
+// returnText ends an emitter with a text that is known in the broker, so that it can be a pattern or a template.
+func (c *Call) returnText(text string) (string, error) {
+	c.constant = &text
+	return c.Quote(text), nil
+}
+
 // Call applies a scalar function or an operator.
 func (e *Env) Call(name string, args ...Value) (Value, error) {
 	f, err := e.Resolve(name, args)
@@ -124,7 +131,7 @@ func (e *Env) Emit(f *Function, args []Value, clauses Clauses) (Value, error) {
 	if c.err != nil {
 		return Value{}, c.err
 	}
-	return Value{SQL: "(" + sql + ")", Type: c.Result, Rows: c.Rows, document: c.document}, err
+	return Value{SQL: "(" + sql + ")", Type: c.Result, Constant: c.constant, Rows: c.Rows, document: c.document}, err
 }
 
 func (e *Env) convertImplicitly(v Value, to types.Type, needsForm bool) (Value, error) {

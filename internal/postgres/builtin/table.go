@@ -152,3 +152,22 @@ func forEach(typeNames string, entries ...Entry) (all []Entry) {
 	}
 	return all
 }
+
+// strictly returns the emitter for a template that by itself would not be NULL wherever an argument is.
+func strictly(template string) Emitter {
+	return func(c *Call) (string, error) { return c.Expand(c.unlessNull(template)), nil }
+}
+
+// unlessNull returns a template that is NULL if any argument is.
+func (c *Call) unlessNull(template string) string {
+	var conditions []string
+	for i, arg := range c.Args {
+		if arg.Constant == nil {
+			conditions = append(conditions, fmt.Sprintf("$%d IS NOT NULL", i+1))
+		}
+	}
+	if conditions == nil {
+		return template
+	}
+	return "CASE WHEN " + strings.Join(conditions, " AND ") + " THEN " + template + " END"
+}

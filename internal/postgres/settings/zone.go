@@ -11,14 +11,27 @@ import (
 )
 
 func timeZone(value string) (string, error) {
-	// PostgreSQL ignores the case of a name, and these spellings cover nearly all.
-	titled := wordStart.ReplaceAllStringFunc(strings.ToLower(value), strings.ToUpper)
-	for _, spelling := range []string{value, titled, strings.ToUpper(value)} {
+	for _, spelling := range spellings(value) {
 		if findZone(spelling) != nil {
 			return spelling, nil
 		}
 	}
 	return "", errors.New("must be a name such as Europe/Rome, or an offset of whole hours")
+}
+
+// spellings covers nearly all names of zones, whose case PostgreSQL ignores.
+func spellings(name string) []string {
+	return []string{name, wordStart.ReplaceAllStringFunc(strings.ToLower(name), strings.ToUpper), strings.ToUpper(name)}
+}
+
+// NamedZone returns the zone that has a name in the IANA's list, or nil.
+func NamedZone(name string) *time.Location {
+	for _, spelling := range spellings(name) {
+		if zone := loadZone(spelling); zone != nil {
+			return zone
+		}
+	}
+	return nil
 }
 
 var (
@@ -36,6 +49,10 @@ func findZone(name string) *time.Location {
 		hours, _ := strconv.Atoi(match[1] + match[2])
 		name = fmt.Sprintf("Etc/GMT%+d", hours)
 	}
+	return loadZone(name)
+}
+
+func loadZone(name string) *time.Location {
 	if name == "Local" || !zoneName.MatchString(name) {
 		return nil
 	}

@@ -105,8 +105,8 @@ var (
 	escaped     = regexp.MustCompile(`(?s)\\(.)`)
 )
 
-// splitTextArray returns the elements of an array such as {1,"a b",NULL}. nil is NULL.
-func splitTextArray(text string) (elements [][]byte, _ error) {
+// SplitTextArray returns the elements of an array such as {1,"a b",NULL}. nil is NULL.
+func SplitTextArray(text string) (elements [][]byte, _ error) {
 	rest, opens := strings.CutPrefix(strings.TrimSpace(text), "{")
 	rest, closes := strings.CutSuffix(rest, "}")
 	if !opens || !closes {

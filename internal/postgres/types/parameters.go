@@ -41,7 +41,7 @@ func (t Type) decodeArray(data []byte, isBinary bool) (engine.Value, error) {
 	if isBinary {
 		elements, err = splitBinaryArray(data)
 	} else {
-		elements, err = splitTextArray(string(data))
+		elements, err = SplitTextArray(string(data))
 	}
 	if err != nil {
 		return engine.Value{}, err
@@ -108,7 +108,7 @@ func (t Type) parameterType(texts []string) string {
 // decode returns a text that DuckDB casts to the value that PostgreSQL would read.
 func (t Type) decode(codecs *pgtype.Map, data []byte, isBinary bool) (text string, err error) {
 	if t.OID == pgtype.ByteaOID {
-		return decodeBytea(data, isBinary)
+		return DecodeBytea(data, isBinary)
 	}
 
 	text = string(data)
@@ -203,7 +203,8 @@ func checkMoment(text string, keepsOffset bool) (string, error) {
 // byteaEscape matches the escapes of bytea's older text form, and any other backslash.
 var byteaEscape = regexp.MustCompile(`\\(\\|[0-3][0-7][0-7])?`)
 
-func decodeBytea(data []byte, isBinary bool) (_ string, err error) {
+// DecodeBytea returns the text that DuckDB casts to the BLOB with the value of a bytea.
+func DecodeBytea(data []byte, isBinary bool) (_ string, err error) {
 	digits, isHex := strings.CutPrefix(string(data), `\x`)
 	switch {
 	case isBinary:

@@ -74,7 +74,7 @@ func FuzzValues(f *testing.F) {
 
 		cell, _ := json.Marshal([]any{string(data), nil, string(data)})
 		text, _ := appendTextArray(nil, cell, &Text, nil)
-		elements, err := splitTextArray(string(text))
+		elements, err := SplitTextArray(string(text))
 		if want := append([]byte{}, data...); utf8.Valid(data) && !reflect.DeepEqual(elements, [][]byte{want, nil, want}) {
 			t.Errorf("%s is read as %q, %v", text, elements, err)
 		}

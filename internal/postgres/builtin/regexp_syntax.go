@@ -1,0 +1,338 @@
+package builtin
+
+import (
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+)
+
+// This file translates PostgreSQL's regular expressions to RE2's, and refuses what that lacks.
+
+// expression is a regular expression for DuckDB.
+type expression struct {
+	source string
+	tree   *syntax.Regexp
+	// hasEdges reports that it tests for the edges of words, which in RE2 have only ASCII's letters.
+	hasEdges bool
+}
+
+// regexpOptions are set by flags, or by the start of a pattern.
+type regexpOptions struct {
+	ignoresCase, isQuoted, isExpanded bool
+	// A line break may stop a dot and negated brackets, and it may be a place for ^ and $.
+	stopsAtLines, anchorsAtLines bool
+}
+
+func (o *regexpOptions) set(flags string) error {
+	for _, flag := range flags {
+		switch flag {
+		case 'i', 'c':
+			o.ignoresCase = flag == 'i'
+		case 'x', 't':
+			o.isExpanded = flag == 'x'
+		case 'q':
+			o.isQuoted = true
+		case 'n', 'm', 'p', 'w', 's':
+			o.stopsAtLines = flag != 'w' && flag != 's'
+			o.anchorsAtLines = flag != 'p' && flag != 's'
+		case 'b', 'e':
+			return Unsupported("the option %q of regular expressions", flag)
+		default:
+			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid regular expression option: %q", flag)
+		}
+	}
+	return nil
+}
+
+var (
+	embeddedOptions = regexp.MustCompile(`^\(\?([a-z]+)\)`)
+	quantifier      = regexp.MustCompile(`^(?:[*+?]|\{(\d+)(?:,(\d*))?\})\??`)
+	namedClass      = regexp.MustCompile(`^\[:(\w+):\]`)
+	characterCode   = regexp.MustCompile(`^(?:x([[:xdigit:]]+)|u([[:xdigit:]]{4})|U([[:xdigit:]]{8}))`)
+)
+
+// classes have the characters of the locale C.UTF-8.
+var classes = map[string]string{
+	"alpha": `\pL\p{Nl}`, "digit": `0-9`, "alnum": wordCharacters, "word": wordCharacters + "_", "xdigit": `0-9A-Fa-f`,
+	"upper": `\p{Lu}\p{Lt}`, "lower": `\p{Ll}\x{aa}\x{ba}`, "blank": ` \t`, "ascii": `\x00-\x7f`, "cntrl": `\x00-\x1f\x7f-\x9f`,
+	"space": `\t-\r \x{1680}\x{2000}-\x{2006}\x{2008}-\x{200a}\x{2028}\x{2029}\x{205f}\x{3000}`,
+	"punct": `\pP\pS\p{No}\p{Cf}\x{a0}\x{2007}\x{202f}\x{300}-\x{344}\x{fe00}-\x{fe0f}`,
+	"print": `\pL\pM\pN\pP\pS\p{Zs}\p{Cf}\p{Co}`,
+}
+
+var classEscapes = map[rune]string{'d': "digit", 's': "space", 'w': "word"}
+
+// regexpReader translates a pattern from its start to its end.
+type regexpReader struct {
+	regexpOptions
+	rest     string
+	hasEdges bool
+	err      error
+}
+
+func errRegexp(reason string) error {
+	return sqlstate.New(sqlstate.InvalidRegularExpression, "invalid regular expression: %s", reason)
+}
+
+func translateRegexp(pattern, flags string) (expression, error) {
+	r := regexpReader{rest: pattern}
+	if err := r.set(flags); err != nil {
+		return expression{}, err
+	}
+	if !r.isQuoted && r.skip("***=") {
+		r.isQuoted = true
+	}
+	if match := embeddedOptions.FindStringSubmatch(r.rest); match != nil && !r.isQuoted {
+		r.skip(match[0])
+		r.err = r.set(match[1])
+	}
+
+	var source strings.Builder
+	if r.ignoresCase {
+		source.WriteString("(?i)")
+	}
+	for r.skipComments(); r.rest != "" && r.err == nil; r.skipComments() {
+		source.WriteString(r.piece())
+	}
+	if r.err != nil {
+		return expression{}, r.err
+	}
+
+	tree, err := syntax.Parse(source.String(), syntax.Perl)
+	if invalid, ok := err.(*syntax.Error); ok {
+		return expression{}, errRegexp(string(invalid.Code))
+	}
+	return expression{source: source.String(), tree: tree, hasEdges: r.hasEdges}, err
+}
+
+func (r *regexpReader) skip(prefix string) (found bool) {
+	r.rest, found = strings.CutPrefix(r.rest, prefix)
+	return found
+}
+
+func (r *regexpReader) next() rune {
+	char, size := utf8.DecodeRuneInString(r.rest)
+	if size == 0 {
+		r.fail(errRegexp("it ends too early"))
+	}
+	r.rest = r.rest[size:]
+	return char
+}
+
+func (r *regexpReader) fail(err error) {
+	if r.err == nil {
+		r.err = err
+	}
+}
+
+func (r *regexpReader) skipComments() {
+	for r.isExpanded && !r.isQuoted {
+		r.rest = strings.TrimLeft(r.rest, spaces)
+		if !r.skip("#") {
+			return
+		}
+		_, r.rest, _ = strings.Cut(r.rest, "\n")
+	}
+}
+
+// piece translates an atom with its quantifier, or what cannot have one.
+func (r *regexpReader) piece() string {
+	if r.isQuoted {
+		return regexpRune(r.next())
+	}
+	if quantifier.MatchString(r.rest) || len(r.rest) > 1 && r.rest[0] == '{' && r.rest[1] >= '0' && r.rest[1] <= '9' {
+		r.fail(errRegexp("quantifier operand invalid"))
+	}
+	if constraint, ok := r.constraint(); ok {
+		return constraint
+	}
+
+	atom := r.atom()
+	r.skipComments()
+	match := quantifier.FindStringSubmatch(r.rest)
+	if match == nil {
+		return atom
+	}
+
+	const maxCount = 255
+	if atoi(match[1]) > maxCount || atoi(match[2]) > maxCount || len(match[1]) > 1 && match[1][0] == '0' || len(match[2]) > 1 && match[2][0] == '0' {
+		r.fail(errRegexp("invalid repetition count(s)"))
+	}
+	r.skip(match[0])
+	return atom + match[0]
+}
+
+func (r *regexpReader) constraint() (_ string, ok bool) {
+	switch {
+	case r.skip("(?:"):
+		return "(?:", true
+	case r.skip("(?"):
+		r.fail(Unsupported("lookahead, lookbehind and inner options in regular expressions"))
+	case r.skip("("):
+		return "(", true
+	case r.skip("|"):
+		return "|", true
+	case r.anchorsAtLines && r.skip("^"):
+		return "(?m:^)", true
+	case r.anchorsAtLines && r.skip("$"):
+		return "(?m:$)", true
+	case r.skip("^"), r.skip(`\A`):
+		return "^", true
+	case r.skip("$"), r.skip(`\Z`):
+		return "$", true
+	case r.skip(`\y`):
+		r.hasEdges = true
+		return `\b`, true
+	case r.skip(`\Y`):
+		r.hasEdges = true
+		return `\B`, true
+	case r.skip(`\m`), r.skip("[[:<:]]"):
+		return r.edge(wordFollows.MatchString(r.rest)), true
+	case r.skip(`\M`), r.skip("[[:>:]]"):
+		return r.edge(true), true
+	}
+	return "", false
+}
+
+var wordFollows = regexp.MustCompile(`^\(*(\w|\\[wd])`)
+
+func (r *regexpReader) edge(isKnown bool) string {
+	if !isKnown {
+		r.fail(Unsupported(`\m and \M unless they are next to a word`))
+	}
+	r.hasEdges = true
+	return `\b`
+}
+
+func (r *regexpReader) atom() string {
+	switch char := r.next(); {
+	case char == ')':
+		return ")"
+	case char == '.' && r.stopsAtLines:
+		return `[^\n]`
+	case char == '.':
+		return "(?s:.)"
+	case char == '[':
+		return r.brackets()
+	case char != '\\':
+		return regexpRune(char)
+	}
+
+	for letter, name := range classEscapes {
+		if r.skip(string(letter)) {
+			return "[" + classes[name] + "]"
+		}
+		if r.skip(strings.ToUpper(string(letter))) {
+			return "[^" + classes[name] + "]"
+		}
+	}
+	return regexpRune(r.escape())
+}
+
+// escape returns the character for what follows a backslash.
+func (r *regexpReader) escape() rune {
+	if match := characterCode.FindStringSubmatch(r.rest); match != nil {
+		r.skip(match[0])
+		code, err := strconv.ParseInt(match[1]+match[2]+match[3], 16, 32)
+		if err != nil || !utf8.ValidRune(rune(code)) {
+			r.fail(errRegexp(`invalid escape \ sequence`))
+		}
+		return rune(code)
+	}
+
+	char := r.next()
+	if i := strings.IndexRune("abBefnrtv", char); i >= 0 {
+		return rune("\a\b\\\x1b\f\n\r\t\v"[i])
+	}
+	switch {
+	case char >= '0' && char <= '9':
+		r.fail(Unsupported("back references and octal escapes in regular expressions"))
+	case regexpRune(char) == string(char), char >= utf8.RuneSelf:
+		r.fail(errRegexp(`invalid escape \ sequence`))
+	}
+	return char
+}
+
+func (r *regexpReader) brackets() string {
+	var members, complements []string
+	isNegated := r.skip("^")
+	for isFirst := true; r.err == nil && (isFirst || !r.skip("]")); isFirst = false {
+		members, complements = r.member(isFirst, members, complements)
+	}
+
+	switch {
+	case isNegated && complements != nil:
+		r.fail(Unsupported(`\D, \S and \W in negated brackets`))
+	case isNegated && r.stopsAtLines:
+		return `[^\n` + strings.Join(members, "") + "]"
+	case isNegated:
+		return "[^" + strings.Join(members, "") + "]"
+	case members != nil:
+		complements = append(complements, "["+strings.Join(members, "")+"]")
+	}
+	return "(?:" + strings.Join(complements, "|") + ")"
+}
+
+// member reads a class, a character or a range in brackets. The complement of a class needs brackets of its own.
+func (r *regexpReader) member(isFirst bool, members, complements []string) (_, _ []string) {
+	class, isComplement := r.class()
+	startsRange := func() bool { return strings.HasPrefix(r.rest, "-") && !strings.HasPrefix(r.rest, "-]") }
+	switch {
+	case class != "" && startsRange(), class == "" && !isFirst && startsRange():
+		r.fail(errRegexp("invalid character range"))
+	case isComplement:
+		return members, append(complements, "[^"+class+"]")
+	case class != "":
+		return append(members, class), complements
+	}
+
+	member := regexpRune(r.character())
+	if startsRange() {
+		r.skip("-")
+		member += "-" + regexpRune(r.character())
+	}
+	return append(members, member), complements
+}
+
+func (r *regexpReader) class() (members string, isComplement bool) {
+	if match := namedClass.FindStringSubmatch(r.rest); match != nil && classes[match[1]] != "" {
+		r.skip(match[0])
+		if r.ignoresCase && (match[1] == "upper" || match[1] == "lower") {
+			return classes["alpha"], false
+		}
+		return classes[match[1]], false
+	}
+
+	for letter, name := range classEscapes {
+		if r.skip(`\` + string(letter)) {
+			return classes[name], false
+		}
+		if r.skip(`\` + strings.ToUpper(string(letter))) {
+			return classes[name], true
+		}
+	}
+	return "", false
+}
+
+func (r *regexpReader) character() rune {
+	if r.skip("[:") || r.skip("[.") || r.skip("[=") {
+		r.fail(Unsupported("this class or collating element in a regular expression"))
+	}
+	if r.skip(`\`) {
+		return r.escape()
+	}
+	return r.next()
+}
+
+// regexpRune returns what stands for a character, also in brackets.
+func regexpRune(char rune) string {
+	if char >= 'a' && char <= 'z' || char >= 'A' && char <= 'Z' || char >= '0' && char <= '9' {
+		return string(char)
+	}
+	return fmt.Sprintf(`\x{%x}`, char)
+}

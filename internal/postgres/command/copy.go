@@ -15,6 +15,9 @@ import (
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
+// afterOpening is the index of the lexeme at which the query of COPY begins.
+const afterOpening = 2
+
 func (p *parser) copyCommand() Command {
 	all := p.rest
 	p.rest = nil
@@ -25,7 +28,7 @@ func (p *parser) copyCommand() Command {
 	case statement.IsFrom:
 		return p.refuseWrite("COPY FROM")
 	case statement.Query != nil && statement.Query.GetSelectStmt() == nil:
-		return p.refuseWrite("COPY of a write")
+		return p.refuseWrite(cmp.Or(writeAt(all, afterOpening), "COPY"))
 	case statement.IsProgram || statement.Filename != "":
 		refused := p.refuse("COPY to a file or a program")
 		refused.Refusal.Hint = `Use COPY TO STDOUT, or psql's \copy.`
@@ -69,9 +72,8 @@ func (p *parser) parseCopy(all sqltext.Lexemes) (*ast.CopyStmt, *sqlstate.Error)
 
 // copiedQuery takes the text in the brackets after COPY, since the syntax tree does not say where the query ends.
 func (p *parser) copiedQuery(all sqltext.Lexemes) Command {
-	const opening = 1
-	closing := max(all.Partners()[opening], opening+1)
-	p.rest = all[opening+1 : closing]
+	closing := max(all.Partners()[afterOpening-1], afterOpening)
+	p.rest = all[afterOpening:closing]
 
 	c := p.query()
 	if c.Parameters > 0 {

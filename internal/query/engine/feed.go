@@ -48,8 +48,15 @@ func (f *feed) fetch(x *execution, columns []result.Column) error {
 	for i, column := range columns {
 		cells[i] = f.form(column.Type, fmt.Sprintf("#%d", i+1))
 	}
-	query := "SELECT " + strings.Join(cells, ", ") + " FROM " + x.statement.source()
+	query := "SELECT " + strings.Join(cells, ", ") + " FROM " + x.statement.source() + withoutBatches(len(cells))
 	return x.session.copyOutput(csvStatement(query), writerFunc(func(part []byte) error { return f.add(x, part) }))
+}
+
+// withoutBatches returns the end of a SELECT that makes DuckDB print rows as it computes them. With several threads, it
+// would first collect the text of a whole row group, outside its memory limit, and wide rows would run out of memory
+// when the cursor is already open. It cannot do that if one source has no row groups. The rows keep their order.
+func withoutBatches(columns int) string {
+	return " UNION ALL SELECT NULL" + strings.Repeat(", NULL", columns-1) + " FROM range(0)"
 }
 
 // fetchPlan gives each line of the plan a row, as PostgreSQL does.

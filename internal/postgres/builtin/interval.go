@@ -60,7 +60,7 @@ func intervals() []Entry {
 		return SQL(intervalParts{a.months + operator + b.months, a.days + operator + b.days, a.micros + operator + b.micros}.interval())
 	}
 
-	return []Entry{
+	return append([]Entry{
 		{"+(interval, interval) interval", sum(" + ")},
 		{"-(interval, interval) interval", sum(" - ")},
 		{"-(interval) interval", SQL(a.negated().interval())},
@@ -84,16 +84,7 @@ func intervals() []Entry {
 			}.interval(), c.Expand(a.length())), nil
 		}},
 		{"isfinite(interval) bool", strictly("true")},
-
-		{"make_interval() interval", makeInterval},
-		{"make_interval(int4) interval", makeInterval},
-		{"make_interval(int4, int4) interval", makeInterval},
-		{"make_interval(int4, int4, int4) interval", makeInterval},
-		{"make_interval(int4, int4, int4, int4) interval", makeInterval},
-		{"make_interval(int4, int4, int4, int4, int4) interval", makeInterval},
-		{"make_interval(int4, int4, int4, int4, int4, int4) interval", makeInterval},
-		{"make_interval(int4, int4, int4, int4, int4, int4, float8) interval", makeInterval},
-	}
+	}, optional(7, "make_interval(int4, int4, int4, int4, int4, int4, float8) interval", makeInterval)...)
 }
 
 func (p intervalParts) withoutMonths() intervalParts { return intervalParts{"0", p.days, p.micros} }
@@ -157,6 +148,10 @@ func roundMicros(micros string, digits int32) string {
 
 // printInterval writes the style postgres, in which a positive field that follows a negative one has a plus sign.
 func printInterval(c *Call) (string, error) {
+	if c.IntervalStyle != "" && c.IntervalStyle != "postgres" {
+		return "", Unsupported("an interval as text in the style %s", c.IntervalStyle)
+	}
+
 	field := func(n, previous, unit string) string {
 		return fmt.Sprintf(`CASE WHEN %s <> 0 THEN CASE WHEN %s < 0 AND %[1]s > 0 THEN '+' ELSE '' END || %[1]s ||
 			CASE WHEN %[1]s = 1 THEN ' %[3]s' ELSE ' %[3]ss' END END`, n, previous, unit)

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
@@ -19,6 +20,8 @@ type expression struct {
 	tree   *syntax.Regexp
 	// hasEdges reports that it tests for the edges of words, which in RE2 have only ASCII's letters.
 	hasEdges bool
+	// hasChoice reports that it has alternatives, which the tree may not show.
+	hasChoice bool
 }
 
 // regexpOptions are set by flags, or by the start of a pattern.
@@ -70,17 +73,18 @@ var classEscapes = map[rune]string{'d': "digit", 's': "space", 'w': "word"}
 // regexpReader translates a pattern from its start to its end.
 type regexpReader struct {
 	regexpOptions
-	rest     string
-	hasEdges bool
-	err      error
+	expression
+	pattern, rest string
+	isTest        bool // Only whether the pattern matches counts, so it may take more of the text.
+	err           error
 }
 
 func errRegexp(reason string) error {
 	return sqlstate.New(sqlstate.InvalidRegularExpression, "invalid regular expression: %s", reason)
 }
 
-func translateRegexp(pattern, flags string) (expression, error) {
-	r := regexpReader{rest: pattern}
+func translateRegexp(pattern, flags string, isTest bool) (expression, error) {
+	r := regexpReader{pattern: pattern, rest: pattern, isTest: isTest}
 	if err := r.set(flags); err != nil {
 		return expression{}, err
 	}
@@ -89,6 +93,7 @@ func translateRegexp(pattern, flags string) (expression, error) {
 	}
 	if match := embeddedOptions.FindStringSubmatch(r.rest); match != nil && !r.isQuoted {
 		r.skip(match[0])
+		r.pattern = r.rest
 		r.err = r.set(match[1])
 	}
 
@@ -103,11 +108,12 @@ func translateRegexp(pattern, flags string) (expression, error) {
 		return expression{}, r.err
 	}
 
-	tree, err := syntax.Parse(source.String(), syntax.Perl)
-	if invalid, ok := err.(*syntax.Error); ok {
+	r.source = source.String()
+	r.tree, r.err = syntax.Parse(r.source, syntax.Perl)
+	if invalid, ok := errors.AsType[*syntax.Error](r.err); ok {
 		return expression{}, errRegexp(string(invalid.Code))
 	}
-	return expression{source: source.String(), tree: tree, hasEdges: r.hasEdges}, err
+	return r.expression, r.err
 }
 
 func (r *regexpReader) skip(prefix string) (found bool) {
@@ -168,6 +174,7 @@ func (r *regexpReader) piece() string {
 }
 
 func (r *regexpReader) constraint() (_ string, ok bool) {
+	before := r.pattern[:len(r.pattern)-len(r.rest)]
 	switch {
 	case r.skip("(?:"):
 		return "(?:", true
@@ -176,6 +183,7 @@ func (r *regexpReader) constraint() (_ string, ok bool) {
 	case r.skip("("):
 		return "(", true
 	case r.skip("|"):
+		r.hasChoice = true
 		return "|", true
 	case r.anchorsAtLines && r.skip("^"):
 		return "(?m:^)", true
@@ -185,25 +193,41 @@ func (r *regexpReader) constraint() (_ string, ok bool) {
 		return "^", true
 	case r.skip("$"), r.skip(`\Z`):
 		return "$", true
-	case r.skip(`\y`):
-		r.hasEdges = true
-		return `\b`, true
 	case r.skip(`\Y`):
 		r.hasEdges = true
 		return `\B`, true
+	case r.skip(`\y`):
+		return r.edge(before), true
 	case r.skip(`\m`), r.skip("[[:<:]]"):
-		return r.edge(wordFollows.MatchString(r.rest)), true
+		if !wordFollows.MatchString(r.rest) {
+			r.fail(Unsupported(`\m unless a word follows it`))
+		}
+		return r.edge(before), true
 	case r.skip(`\M`), r.skip("[[:>:]]"):
-		return r.edge(true), true
+		if !wordPrecedes.MatchString(before) {
+			r.fail(Unsupported(`\M unless it follows a word`))
+		}
+		return r.edge(before), true
 	}
 	return "", false
 }
 
-var wordFollows = regexp.MustCompile(`^\(*(\w|\\[wd])`)
+// wordAtom matches atoms whose matches begin and end with a word's character.
+const wordAtom = `([\pL\d_]|\\[wd]|\[(a-z|A-Z|0-9)+\]|\((\?:)?[\pL\d]+([ |][\pL\d]+)*\))`
 
-func (r *regexpReader) edge(isKnown bool) string {
-	if !isKnown {
-		r.fail(Unsupported(`\m and \M unless they are next to a word`))
+var (
+	wordFollows  = regexp.MustCompile(`^` + wordAtom + `([^*?{]|\{[1-9]|$)`)
+	wordPrecedes = regexp.MustCompile(`(^|[^\\]|\\\\)` + wordAtom + `(\+|\{[1-9][\d,]*\})?$`)
+)
+
+// edge translates the edge of a word. At the ends of a test, the character beside the word can stand for it.
+func (r *regexpReader) edge(before string) string {
+	const other = `[^` + wordCharacters + `_]`
+	switch {
+	case r.isTest && before == "" && wordFollows.MatchString(r.rest):
+		return `(?:^|` + other + `)`
+	case r.isTest && r.rest == "" && wordPrecedes.MatchString(before):
+		return `(?:$|` + other + `)`
 	}
 	r.hasEdges = true
 	return `\b`

@@ -171,3 +171,13 @@ func (c *Call) unlessNull(template string) string {
 	}
 	return "CASE WHEN " + strings.Join(conditions, " AND ") + " THEN " + template + " END"
 }
+
+// optional returns the entries for a signature of which some last arguments may be left out.
+func optional(count int, signature string, emit Emitter) (entries []Entry) {
+	head, result, _ := strings.Cut(signature, ") ")
+	for range count + 1 {
+		entries = append(entries, Entry{head + ") " + result, emit})
+		head = head[:max(strings.LastIndex(head, ","), strings.Index(head, "(")+1)]
+	}
+	return entries
+}

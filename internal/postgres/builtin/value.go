@@ -51,6 +51,9 @@ func (v Value) Int() (_ int, isConstant bool) {
 type Env struct {
 	Zone *time.Location // the session's, which is also DuckDB's TimeZone
 
+	// IntervalStyle is the session's setting. "" stands for postgres.
+	IntervalStyle string
+
 	TransactionStart, StatementStart time.Time
 
 	// Extension adds the functions and types that read the catalog. It may be nil.

@@ -8,6 +8,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/postgres"
+	"github.com/korvet-io/korvet/internal/postgres/catalog"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/web"
@@ -27,7 +28,7 @@ func (h *httpService) servePostgres(ctx context.Context, a *authentication) {
 
 	o := postgres.Options{
 		Database: h.cfg.Namespace, Engine: h.queries, Logins: a.postgresLogins(),
-		Tables:  h.catalog,
+		Tables:  catalog.Source{TableNames: h.catalog.TableNames, LoadTable: h.queries.LoadTable},
 		IsReady: func() bool { return h.console.Load() != nil }, Refuse: h.refusePostgres, ExplainMissing: h.explainMissingTable,
 		MaxConnections: h.cfg.Postgres.MaxConnections, MemoryBytes: int64(h.cfg.Memory.Budget / postgresShare),
 		Log: limitRepeats(h.log.With(componentKey, "server")),

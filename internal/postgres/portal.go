@@ -13,15 +13,11 @@ import (
 
 // portal is a statement with the values of its parameters, and its result once it runs. A cursor is a portal too.
 type portal struct {
-	statement  *statement
-	parameters [][]byte // nil is NULL
-	// hasSamples is set instead of parameters, in a portal that only describes its statement.
-	hasSamples                      bool
+	statement                       *statement
+	parameters                      [][]byte // nil is NULL
 	parameterFormats, resultFormats formats
 	isHeld                          bool // it outlasts its transaction
 	bytes                           int  // counted in the session's memory; 0 unless the portal is among the session's
-
-	parameterOIDs []uint32 // with the inferred ones, once the engine has asked for the values
 
 	state   portalState
 	columns []column // nil if they are not known yet, or if there is no result
@@ -104,7 +100,7 @@ func (c *session) addPortal(name string, p *portal) error {
 // size returns about how much memory the portal keeps, apart from its name and its statement.
 func (p *portal) size() int {
 	size := itemBytes + p.parameterBytes() + 2*len(p.parameterFormats) + 2*len(p.resultFormats)
-	size += 4*len(p.parameterOIDs) + sizeOf(p.columns)
+	size += sizeOf(p.columns)
 	if p.cursor != nil {
 		size += p.cursor.BufferBytes()
 	}
@@ -123,7 +119,6 @@ func (c *session) recount(p *portal) error {
 		p.stop()
 		p.state = broken
 		p.columns = nil
-		p.parameterOIDs = nil
 	}
 	return err
 }

@@ -1,148 +1,124 @@
 package postgres
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"strconv"
+	"time"
+	"unicode/utf8"
 
+	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/catalog"
+	"github.com/korvet-io/korvet/internal/postgres/compile"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
-	"github.com/korvet-io/korvet/internal/postgres/translate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
-// newQuery translates a portal's query for the engine.
-func (c *session) newQuery(ctx context.Context, p *portal) (engine.Query, error) {
+// compile returns a portal's query for the engine, and its columns. It gives the statement the types of its parameters.
+func (c *session) compile(ctx context.Context, p *portal) (*engine.Translation, []column, error) {
 	text := p.statement.command.Query
 	if err := c.memory.take(len(text) * lexedBytes); err != nil {
-		return engine.Query{}, err
+		return nil, nil, err
 	}
 	defer c.memory.giveBack(len(text) * lexedBytes)
 
-	sql, err := c.server.translator.SQL(text)
+	parsed, err := compile.Parse(text)
 	if err != nil {
-		return engine.Query{}, err
+		return nil, nil, err
 	}
-	t := &engine.Translation{
-		Setup: translate.Setup(), SQL: sql, Schema: c.settings.Schema(), TimeZone: c.settings.Zone().String(),
-		ParameterBytes: p.parameterBytes(),
-	}
-	if len(p.statement.parameterOIDs) > 0 {
-		t.Parameters = func(bind engine.Binder) (map[string]engine.Value, error) { return c.parameterValues(p, bind) }
+	parameters, err := p.compilerParameters()
+	if err != nil {
+		return nil, nil, err
 	}
 
-	var texts []string
-	for _, value := range p.parameters {
-		texts = append(texts, string(value))
+	now := time.Now().Truncate(time.Microsecond)
+	c.transaction.began = cmp.Or(c.transaction.began, now)
+	env := &builtin.Env{Zone: c.settings.Zone(), TransactionStart: c.transaction.began, StatementStart: now}
+	about := catalog.Session{Database: c.server.opt.Database, User: c.user, ProcessID: int32(c.key.ProcessID), Settings: c.settings}
+	relations := c.server.catalog.Read(ctx, about, env, parsed, parameters)
+	compiled, err := parsed.Compile(env, relations, parameters)
+	if err != nil {
+		return nil, nil, err
 	}
-	about := catalog.Session{
-		Database: c.server.opt.Database, User: c.user, Schema: t.Schema, ProcessID: int32(c.key.ProcessID), Settings: c.settings.All(),
+
+	for i, t := range compiled.Parameters {
+		p.statement.parameterOIDs[i] = t.OID
 	}
-	t.Variables, err = c.server.catalog.Variables(ctx, about, sqltext.Lex(text), texts)
-	return engine.Query{Text: text, Translation: t}, err
+	columns, err := columnsOf(compiled.Columns)
+	return &engine.Translation{SQL: compiled.SQL, TimeZone: env.Zone.String(), Variables: env.Variables, Tables: relations.Tables}, columns, err
 }
 
-// parameterValues may run on a goroutine of the engine, while the session's waits for it.
-func (c *session) parameterValues(p *portal, bind engine.Binder) (_ map[string]engine.Value, err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = c.server.reportPanic(cause)
+func (p *portal) compilerParameters() ([]compile.Parameter, error) {
+	parameters := make([]compile.Parameter, len(p.statement.parameterOIDs))
+	for i, oid := range p.statement.parameterOIDs {
+		t, isKnown := types.ByOID(oid)
+		switch {
+		case oid == 0:
+			t = types.Unknown
+		case !isKnown:
+			return nil, builtin.Unsupported("the type %d of the parameter $%d", oid, i+1)
 		}
-	}()
+		parameters[i] = compile.Parameter{Type: t, Text: func(t types.Type) (*string, error) { return p.parameterText(i, t) }}
+	}
+	return parameters, nil
+}
 
-	s := p.statement
-	oids := s.parameterOIDs
-	if !s.hasInferred {
-		oids, err = c.server.translator.InferTypes(s.command.Query, oids, bind)
+// parameterText implements compile.Parameter.Text. A portal that only describes its statement has NULLs.
+func (p *portal) parameterText(i int, t types.Type) (*string, error) {
+	if i >= len(p.parameters) || p.parameters[i] == nil {
+		return nil, nil
+	}
+
+	text := string(p.parameters[i])
+	if p.parameterFormats.isBinary(i) {
+		var err error
+		text, err = t.TextOfBinary(p.parameters[i])
 		if err != nil {
-			return nil, err
+			return &text, sqlstate.New(sqlstate.InvalidBinaryFormat, "incorrect binary data format in bind parameter %d: %.200v", i+1, err)
 		}
 	}
-	p.parameterOIDs = oids
-
-	values := map[string]engine.Value{}
-	for i, oid := range oids {
-		values[strconv.Itoa(i+1)], err = p.parameterValue(i, oid)
-		if err != nil {
-			return nil, err
-		}
+	if !utf8.ValidString(text) || bytes.IndexByte([]byte(text), 0) >= 0 {
+		return &text, sqlstate.New(sqlstate.CharacterNotInRepertoire, `invalid byte sequence for encoding "UTF8" in bind parameter %d`, i+1)
 	}
-	return values, nil
-}
-
-func (p *portal) parameterValue(i int, oid uint32) (engine.Value, error) {
-	t, isKnown := types.ByOID(oid)
-	if !isKnown {
-		t = types.Text
-	}
-	switch {
-	case p.hasSamples && isKnown:
-		return t.Sample(), nil
-	case p.hasSamples: // As a constant in quotes, this can be a text or a number.
-		return engine.ValueOf("VARCHAR", "1"), nil
-	}
-
-	isBinary := p.parameterFormats.isBinary(i)
-	if isBinary && !isKnown && p.parameters[i] != nil {
-		return engine.Value{}, sqlstate.New(sqlstate.FeatureNotSupported,
-			"the parameter $%d is binary, and korvet does not know its type %d: send it as text", i+1, oid)
-	}
-
-	value, err := t.Decode(p.parameters[i], isBinary)
-	switch {
-	case err == nil:
-		return value, nil
-	case isBinary:
-		return value, sqlstate.New(sqlstate.InvalidBinaryFormat, "incorrect binary data format in bind parameter %d: %.200v", i+1, err)
-	case errors.Is(err, strconv.ErrRange):
-		return value, sqlstate.New(sqlstate.NumericValueOutOfRange, "value %.100q is out of range for type %s", p.parameters[i], t.SQLName)
-	}
-	return value, sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input syntax for type %s: %.100q", t.SQLName, p.parameters[i]).
-		WithHint(fmt.Sprintf("In the parameter $%d: %.200v.", i+1, err))
-}
-
-// keepInferred saves the next queries of a statement the work of inferring its parameters' types. It is called only
-// for a query that DuckDB has bound: one whose table was missing has given no clue.
-func (p *portal) keepInferred() {
-	if p.parameterOIDs != nil {
-		p.statement.parameterOIDs = p.parameterOIDs
-		p.statement.hasInferred = true
-	}
+	return &text, nil
 }
 
 func (c *session) describeQuery(ctx context.Context, p *portal) ([]column, error) {
-	query, err := c.newQuery(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	described, err := c.server.opt.Engine.Describe(ctx, query)
+	_, columns, err := c.compile(ctx, p)
 	if err != nil {
 		return nil, c.queryError(p, err)
 	}
-
-	p.keepInferred()
-	return columnsOf(described)
+	return columns, nil
 }
 
-// start runs a portal's query until its first rows are ready. The query outlasts ctx, since the portal may be suspended.
-func (c *session) start(ctx context.Context, p *portal) error {
-	query, err := c.newQuery(ctx, p)
-	if err != nil {
-		return err
-	}
+// maxCompilations bounds the attempts for a table whose columns keep changing.
+const maxCompilations = 10
 
+// start runs a portal's query until its first rows are ready. The query outlasts ctx, since the portal may be suspended.
+func (c *session) start(ctx context.Context, p *portal) (err error) {
 	var life context.Context
 	life, p.cancel = context.WithCancelCause(c.ctx)
 	defer p.follow(ctx)()
-	p.cursor, err = c.server.opt.Engine.Open(life, query, types.Cell)
+
+	for range maxCompilations {
+		query := engine.Query{Text: p.statement.command.Query}
+		query.Translation, p.columns, err = c.compile(ctx, p)
+		if err == nil {
+			p.cursor, err = c.server.opt.Engine.Open(life, query)
+		} else {
+			c.server.opt.Engine.RecordRefused(ctx, query, err)
+		}
+		if !errors.Is(err, engine.ErrTableChanged) {
+			break
+		}
+	}
 	if err != nil {
 		return c.queryError(p, err)
 	}
 
-	p.keepInferred()
 	for _, warning := range p.cursor.Warnings {
 		c.warn(sqlstate.New(sqlstate.Warning, "%s", warning))
 	}

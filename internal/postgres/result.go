@@ -17,7 +17,6 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/settings"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
-	"github.com/korvet-io/korvet/internal/query/result"
 )
 
 type column struct {
@@ -25,14 +24,14 @@ type column struct {
 	typ  types.Type
 }
 
-func columnsOf(described []result.Column) ([]column, error) {
+func columnsOf(described []types.Field) ([]column, error) {
 	if len(described) > math.MaxInt16 {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "a result can have at most %d columns", math.MaxInt16)
 	}
 
 	columns := make([]column, len(described))
 	for i, d := range described {
-		columns[i] = column{sqlstate.Clean(d.Name), types.Of(d.Type)}
+		columns[i] = column{sqlstate.Clean(d.Name), d.Type}
 	}
 	return columns, nil
 }
@@ -110,11 +109,7 @@ func (c *session) beginResult(ctx context.Context, p, source *portal, describes 
 	}
 
 	if source.state == ready {
-		err := c.start(ctx, source)
-		if err == nil {
-			source.columns, err = columnsOf(source.cursor.Columns)
-		}
-		if err != nil {
+		if err := c.start(ctx, source); err != nil {
 			return nil, err
 		}
 		source.state = running
@@ -124,14 +119,14 @@ func (c *session) beginResult(ctx context.Context, p, source *portal, describes 
 	if describes || expected == nil {
 		expected = actual
 	}
-	if len(expected) != len(actual) {
+	if !slices.EqualFunc(expected, actual, func(a, b column) bool { return a.typ.Is(b.typ) }) {
 		return nil, errChangedColumns
 	}
 	if err := p.resultFormats.check(len(actual), "columns"); err != nil {
 		return nil, err
 	}
 
-	encoder := newRowEncoder(expected, actual, p.resultFormats, c.settings)
+	encoder := newRowEncoder(actual, p.resultFormats, c.settings)
 	if !describes {
 		return encoder, nil
 	}
@@ -169,28 +164,17 @@ func (c *session) sendRows(source *portal, encoder rowAppender, maxRows int64) (
 
 // rowEncoder writes the messages DataRow. pgproto3 would need each value in a buffer of its own.
 type rowEncoder struct {
-	columns []column // as the client expects them
-	// isChanged marks the columns that now have another type. They may still hold NULL, because DuckDB gives an expression
-	// another type if a parameter makes it NULL.
-	isChanged []bool
-	formats   formats
-	zone      *time.Location
-	encoding  *charset.Encoding
+	columns  []column
+	formats  formats
+	zone     *time.Location
+	encoding *charset.Encoding
 }
 
-func newRowEncoder(expected, actual []column, f formats, s settings.Settings) *rowEncoder {
-	e := &rowEncoder{columns: slices.Clone(expected), isChanged: make([]bool, len(actual)), formats: f, zone: s.Zone(), encoding: s.Encoding()}
+func newRowEncoder(columns []column, f formats, s settings.Settings) *rowEncoder {
+	e := &rowEncoder{columns: slices.Clone(columns), formats: f, zone: s.Zone(), encoding: s.Encoding()}
 	style := s.IntervalStyle()
-	for i, column := range expected {
+	for i, column := range columns {
 		e.columns[i].typ = column.typ.InIntervalStyle(style)
-	}
-
-	integers := []uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID}
-	for i := range actual {
-		was, is := expected[i].typ.OID, actual[i].typ.OID
-		// The width of a calculation with an integer parameter depends on its value.
-		areIntegers := slices.Contains(integers, was) && slices.Contains(integers, is)
-		e.isChanged[i] = was != is && !areIntegers
 	}
 	return e
 }
@@ -223,8 +207,6 @@ func (e *rowEncoder) appendValue(dst []byte, i int, cell []byte) (_ []byte, err 
 	isBinary := e.formats.isBinary(i)
 	start := len(dst)
 	switch {
-	case e.isChanged[i]:
-		return nil, errChangedColumns
 	case isBinary:
 		dst, err = column.typ.AppendBinary(dst, cell)
 	default:

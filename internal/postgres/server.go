@@ -21,7 +21,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/postgres/catalog"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
-	"github.com/korvet-io/korvet/internal/postgres/translate"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
@@ -57,10 +56,9 @@ type Options struct {
 
 // Server is safe for concurrent use.
 type Server struct {
-	opt        Options
-	catalog    *catalog.Catalog
-	translator translate.Translator
-	memory     *semaphore.Weighted
+	opt     Options
+	catalog *catalog.Catalog
+	memory  *semaphore.Weighted
 	// starting has a place for each connection that has not logged in. They do not count as connections, so a cancel
 	// request still arrives when the server is full.
 	starting *semaphore.Weighted
@@ -73,7 +71,7 @@ type Server struct {
 func New(o Options) *Server {
 	const minStarting = 100
 	return &Server{
-		opt: o, catalog: catalog.New(o.Tables), translator: translate.Translator{Database: o.Database},
+		opt: o, catalog: catalog.New(o.Tables),
 		memory: semaphore.NewWeighted(o.MemoryBytes), sessions: map[uint32]*session{},
 		starting: semaphore.NewWeighted(int64(max(o.MaxConnections, minStarting))),
 	}

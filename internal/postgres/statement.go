@@ -13,12 +13,11 @@ import (
 	"github.com/korvet-io/korvet/internal/query/engine"
 )
 
-// statement is a prepared statement. It holds no plan: DuckDB reads the query each time.
+// statement is a prepared statement. It holds no plan: each run compiles it with its parameters.
 type statement struct {
 	command command.Command
 	// parameterOIDs has 0 for a type that is unknown.
 	parameterOIDs []uint32
-	hasInferred   bool
 	// columns are those that the client was last told, and by which it reads later results. They are nil before that.
 	columns []column
 
@@ -195,7 +194,7 @@ func (c *session) describeStatement(name string) error {
 		return err
 	}
 
-	p := &portal{statement: s, hasSamples: true}
+	p := &portal{statement: s}
 	if err := c.interruptible(func(ctx context.Context) error { return c.findColumns(ctx, p) }); err != nil {
 		return err
 	}

@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/postgres/command"
 	"github.com/korvet-io/korvet/internal/postgres/settings"
@@ -14,6 +16,7 @@ type transaction struct {
 	state      transactionState
 	before     settings.Settings
 	savepoints []savepoint
+	began      time.Time // zero until BEGIN or the first query
 }
 
 type transactionState int
@@ -54,6 +57,7 @@ func (c *session) runTransactionCommand(cmd *command.Command) (tag string, _ err
 			c.warn(sqlstate.New(sqlstate.ActiveTransaction, "there is already a transaction in progress"))
 		}
 		t.state = open
+		t.began = cmp.Or(t.began, time.Now().Truncate(time.Microsecond))
 		return cmd.Tag, c.setIsolation(cmd.Isolation)
 	case cmd.Kind == command.Commit || cmd.Kind == command.Rollback:
 		return c.endBlock(cmd), nil

@@ -142,6 +142,14 @@ func (c Column) Auto() bool {
 	return ofObjects && c.origin != declared && c.kind != kindJSON
 }
 
+// HoldsJSONMember reports whether records of plain JSON fill the column from the member Field of their value.
+func (c Column) HoldsJSONMember() bool {
+	return c.Source == Value && c.Field != "" && !c.path && c.input != schemaOnly
+}
+
+// HasSchemas reports whether records with a schema fill the column.
+func (c Column) HasSchemas() bool { return c.input != plainJSON }
+
 // isLocalEpoch reports whether the column has times without a zone, and reads numbers as a declaration says. Its kind is
 // then that of the same unit with a zone.
 func (c *Column) isLocalEpoch() bool {

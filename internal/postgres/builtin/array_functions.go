@@ -45,7 +45,7 @@ func arrayFunctions() []Entry {
 
 		{"array_to_string(anyarray, text) text", arrayToString},
 		{"nullable array_to_string(anyarray, text, text) text", arrayToString},
-		{"nullable array_fill(anyelement, int4[]) anyarray", SQL(Check("len($2) > 1", sqlstate.FeatureNotSupported, errDimensions.Message,
+		{"nullable array_fill(anyelement, int4[]) anyarray", SQL(Check("len($2) > 1", sqlstate.FeatureNotSupported, ErrDimensions.Message,
 			Check("$2 IS NULL OR len($2) = 1 AND ($2[1] BETWEEN 0 AND 134217727) IS NOT TRUE", sqlstate.ProgramLimitExceeded,
 				"the size of the array is null, negative or too large", "list_transform(range(coalesce($2[1], 0)), lambda place: $1)")))},
 		{"trim_array(anyarray, int4) anyarray", strictly(Check("$2 < 0 OR $2 > len($1)", sqlstate.DataException,

@@ -1,12 +1,17 @@
 package builtin
 
 import (
+	"cmp"
+	"encoding/hex"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
+	"github.com/korvet-io/korvet/internal/query/engine"
 )
 
 func init() {
@@ -23,7 +28,7 @@ func readBytea(e *Env, text string) (string, error) {
 	if strings.HasPrefix(text, `\x`) {
 		plain = strings.Join(strings.Fields(text), "")
 	}
-	blob, err := types.DecodeBytea([]byte(plain), false)
+	blob, err := decodeBytea([]byte(plain), false)
 	if err != nil {
 		return "", invalidText(types.Bytea, text)
 	}
@@ -105,4 +110,24 @@ func inUTF8(template string) Emitter {
 		isOther := "lower($2) NOT IN ('utf8', 'utf-8', 'unicode') AND $1 IS NOT NULL"
 		return c.Expand(c.unlessNull(Check(isOther, sqlstate.FeatureNotSupported, "korvet does not support encodings other than UTF8", template))), nil
 	}
+}
+
+// byteaEscape matches the escapes of bytea's older text form, and any other backslash.
+var byteaEscape = regexp.MustCompile(`\\(\\|[0-3][0-7][0-7])?`)
+
+// decodeBytea returns the text that DuckDB casts to the BLOB with the value of a bytea.
+func decodeBytea(data []byte, isBinary bool) (_ string, err error) {
+	digits, isHex := strings.CutPrefix(string(data), `\x`)
+	switch {
+	case isBinary:
+	case isHex:
+		data, err = hex.DecodeString(digits)
+	default:
+		data = byteaEscape.ReplaceAllFunc(data, func(escape []byte) []byte {
+			value, _, _, invalid := strconv.UnquoteChar(string(escape), 0)
+			err = cmp.Or(err, invalid)
+			return []byte{byte(value)}
+		})
+	}
+	return engine.BlobText(data), err
 }

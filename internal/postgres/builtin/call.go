@@ -1,7 +1,6 @@
 package builtin
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -24,16 +23,6 @@ type Call struct {
 	document *document // for Value.document
 	constant *string   // for Value.Constant
 	err      error     // the first of Apply and As
-}
-
-// Clauses are the parts of an aggregate's or a window function's call besides its arguments, in DuckDB's SQL.
-type Clauses struct {
-	IsDistinct   bool
-	OrderBy      string // the list after ORDER BY, or ""
-	Filter       string // a condition, or ""
-	Over         string // what stands in the parentheses after OVER, if IsWindow
-	IsWindow     bool
-	IsDescending bool // of WITHIN GROUP
 }
 
 // Expand puts the call's arguments into a template.
@@ -95,9 +84,30 @@ func (e *Env) Call(name string, args ...Value) (Value, error) {
 
 // Emit applies a function that Resolve has chosen for the arguments.
 func (e *Env) Emit(f *Function, args []Value, clauses Clauses) (Value, error) {
-	element, err := f.elementType(args)
+	c, err := e.newCall(f, args, clauses)
 	if err != nil {
 		return Value{}, err
+	}
+
+	if !f.isNullable && slices.ContainsFunc(c.Args, func(v Value) bool { return v.IsNull }) {
+		if f.Kind == Set {
+			return Value{SQL: "CAST([] AS " + c.Result.DuckDB() + "[])", Type: c.Result}, nil
+		}
+		return Null(c.Result), nil
+	}
+
+	sql, err := f.Emit(c)
+	if c.err != nil {
+		return Value{}, c.err
+	}
+	return Value{SQL: "(" + sql + ")", Type: c.Result, Constant: c.constant, Rows: c.Rows, document: c.document}, err
+}
+
+// newCall casts the arguments to the function's types.
+func (e *Env) newCall(f *Function, args []Value, clauses Clauses) (*Call, error) {
+	element, err := f.elementType(args)
+	if err != nil {
+		return nil, err
 	}
 
 	c := &Call{Env: e, Function: f, Clauses: clauses, Result: instance(f.Result, element)}
@@ -115,23 +125,11 @@ func (e *Env) Emit(f *Function, args []Value, clauses Clauses) (Value, error) {
 
 		cast, err := e.convertImplicitly(arg, declared, isPolymorphic(f.arg(i)))
 		if err != nil {
-			return Value{}, err
+			return nil, err
 		}
 		c.Args = append(c.Args, cast)
 	}
-
-	if !f.isNullable && slices.ContainsFunc(c.Args, func(v Value) bool { return v.IsNull }) {
-		if f.Kind == Set {
-			return Value{SQL: "CAST([] AS " + c.Result.DuckDB() + "[])", Type: c.Result}, nil
-		}
-		return Null(c.Result), nil
-	}
-
-	sql, err := f.Emit(c)
-	if c.err != nil {
-		return Value{}, c.err
-	}
-	return Value{SQL: "(" + sql + ")", Type: c.Result, Constant: c.constant, Rows: c.Rows, document: c.document}, err
+	return c, nil
 }
 
 func (e *Env) convertImplicitly(v Value, to types.Type, needsForm bool) (Value, error) {
@@ -139,41 +137,6 @@ func (e *Env) convertImplicitly(v Value, to types.Type, needsForm bool) (Value, 
 		return e.Conform(v, to)
 	}
 	return e.Cast(v, to, Implicit)
-}
-
-// aggregateMark stands in the SQL of every aggregate, so that Expand can tell that it has one.
-const aggregateMark = "system.main."
-
-// Aggregate returns a call of one of DuckDB's aggregates or window functions, with this call's clauses. Its arguments are
-// templates.
-func (c *Call) Aggregate(name string, templates ...string) string {
-	args := make([]string, len(templates))
-	for i, template := range templates {
-		args[i] = c.Expand(template)
-	}
-
-	// DISTINCT applies to the arguments, and not to what a template makes of them.
-	if c.Clauses.IsDistinct && templates[0] != "$1" {
-		values := Each(c.Aggregate("list", "$1"), func(v string) string { return Expand(templates[0], v) })
-		return fmt.Sprintf("list_aggregate(%s, '%s')", values, name)
-	}
-
-	list := strings.Join(args, ", ")
-	if c.Clauses.IsDistinct {
-		list = "DISTINCT " + list
-	}
-	if c.Clauses.OrderBy != "" {
-		list += " ORDER BY " + c.Clauses.OrderBy
-	}
-
-	sql := name + "(" + list + ")"
-	if c.Clauses.Filter != "" {
-		sql += " FILTER (WHERE " + c.Clauses.Filter + ")"
-	}
-	if c.Clauses.IsWindow {
-		return "(" + sql + " OVER (" + c.Clauses.Over + "))"
-	}
-	return "(" + aggregateMark + sql + ")"
 }
 
 func typeNames(args []Value) string {

@@ -3,6 +3,7 @@ package builtin
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
@@ -15,8 +16,8 @@ func comparisons() (entries []Entry) {
 		"date time timestamp timestamptz interval jsonb anyarray record"
 	for _, operator := range []string{"=", "<>", "<", "<=", ">", ">="} {
 		emit := func(c *Call) (string, error) {
-			left, right, err := c.Keys(c.Args[0], c.Args[1])
-			return left + " " + operator + " " + right, err
+			keys, err := c.CommonKeys(c.Args...)
+			return strings.Join(keys, " "+operator+" "), err
 		}
 		entries = append(entries, forEach(ordered, Entry{operator + "(T, T) bool", emit})...)
 		entries = append(entries, Entry{operator + "(float4, float8) bool", emit}, Entry{operator + "(float8, float4) bool", emit})
@@ -24,22 +25,47 @@ func comparisons() (entries []Entry) {
 	return entries
 }
 
-// Keys returns SQL for two values of one category, which DuckDB compares as PostgreSQL does the values.
-func (e *Env) Keys(a, b Value) (left, right string, err error) {
-	if a.Type.Decimal.IsFixed && b.Type.Decimal.IsFixed {
-		return a.SQL, b.SQL, nil // DuckDB widens decimals without a loss, or fails.
+// OperandKeys returns SQL for the operands of a comparison, which DuckDB compares as PostgreSQL does the operands.
+func (e *Env) OperandKeys(operator string, a, b Value) (left, right string, _ error) {
+	f, err := e.Resolve(operator, []Value{a, b})
+	if err != nil {
+		return "", "", err
+	}
+	c, err := e.newCall(f, []Value{a, b}, Clauses{})
+	if err != nil {
+		return "", "", err
 	}
 
-	both, _, err := e.Unify("comparison", a, b)
+	keys, err := e.CommonKeys(c.Args...)
 	if err != nil {
 		return "", "", err
 	}
-	left, err = Key(both[0])
+	return keys[0], keys[1], nil
+}
+
+// CommonKeys returns the keys of values in their common type.
+func (e *Env) CommonKeys(values ...Value) ([]string, error) {
+	unified, common, err := e.Unify("comparison", values...)
 	if err != nil {
-		return "", "", err
+		return nil, err
 	}
-	right, err = Key(both[1])
-	return left, right, err
+
+	// DuckDB widens decimals without a loss, or fails.
+	if common.Is(types.Numeric) {
+		numbers := make([]Value, len(values))
+		for i, v := range values {
+			numbers[i], _ = e.Cast(v.magnitude(), types.Numeric, Implicit) // Unify has done the same.
+		}
+		if !slices.ContainsFunc(numbers, func(v Value) bool { return !v.Type.Decimal.IsFixed }) {
+			return sqlOf(numbers), nil
+		}
+	}
+
+	keys := make([]string, len(unified))
+	for i := 0; i < len(keys) && err == nil; i++ {
+		keys[i], err = Key(unified[i])
+	}
+	return keys, err
 }
 
 // HasKey reports whether DuckDB's comparison of a type's values differs from PostgreSQL's, so that Key must stand in.

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -17,11 +18,6 @@ import (
 const (
 	scaleOf  = `CAST(length(split_part($1, '.', 2)) AS INTEGER)`
 	digitsOf = `replace($1, '.', '')`
-
-	// maxExponent bounds the zeros that an exponent such as 1e400 stands for.
-	maxExponent = 1000
-
-	numberSyntax = `^[ \t\n\r\f\v]*([-+]?)(?:(\d+)\.?(\d*)|\.(\d+))(?:[eE]([-+]?\d+))?[ \t\n\r\f\v]*$`
 )
 
 // NumericText returns the text that PostgreSQL prints for a numeric.
@@ -77,7 +73,7 @@ func numberKey(number string) string {
 // parseNumber is the input function of numeric.
 func parseNumber(text string) string {
 	return Let(func(v ...string) string {
-		parts := Expand(`regexp_extract($1, '`+numberSyntax+`', ['sign', 'whole', 'fraction', 'bare', 'exponent'])`, v[0])
+		parts := Expand(`regexp_extract($1, '`+types.NumberSyntax+`', ['sign', 'whole', 'fraction', 'bare', 'exponent'])`, v[0])
 		general := Let(func(p ...string) string {
 			exponent := Expand(`CAST(coalesce(nullif($1['exponent'], ''), '0') AS INTEGER)`, p[0])
 			digits := Expand(`replace($1['sign'], '+', '') || $1['whole'] || $1['fraction'] || $1['bare']`, p[0])
@@ -85,7 +81,7 @@ func parseNumber(text string) string {
 			isSpecial := Expand(`regexp_matches($1, '(?i)^\s*(nan|[-+]?inf(inity)?)\s*$')`, v[0])
 			return Check(isSpecial, sqlstate.FeatureNotSupported, errNotFinite.Message,
 				CheckWith(Expand(`$1['whole'] || $1['bare'] = ''`, p[0]), sqlstate.InvalidTextRepresentation, invalidTextSQL(types.Numeric, v[0]),
-					Check(fmt.Sprintf("abs(%s) > %d", exponent, maxExponent), sqlstate.NumericValueOutOfRange, errOverflow.Message, number)))
+					Check(fmt.Sprintf("abs(%s) > %d", exponent, types.MaxExponent), sqlstate.NumericValueOutOfRange, errOverflow.Message, number)))
 		}, parts)
 		return fmt.Sprintf(`CASE WHEN regexp_full_match(%s, '(0|-?[1-9]\d*)(\.\d+)?') THEN %[1]s ELSE %s END`, v[0], general)
 	}, text)
@@ -183,7 +179,7 @@ func divideNumbers(a, b string) string {
 		return checkDivisor(Expand(isZeroNumber, v...), Let(func(scale ...string) string {
 			shift := fmt.Sprintf("%s - %s + %s", scale[0], Expand(scaleOf, v[0]), Expand(scaleOf, v[1]))
 			dividend := Expand(`ltrim(`+digitsOf+`, '-0') || repeat('0', $2)`, v[0], shift)
-			divisor := Expand(`ltrim(`+digitsOf+`, '-0')`, v[1])
+			divisor := Expand(`'0' || ltrim(`+digitsOf+`, '-0')`, v[1])
 			return Let(func(d ...string) string {
 				digits := Expand(`CASE WHEN starts_with($3, '-') <> starts_with($4, '-') THEN '-' ELSE '' END ||
 					CAST((CAST('0' || $1 AS HUGEINT) + (CAST($2 AS HUGEINT) >> 1)) // CAST($2 AS HUGEINT) AS VARCHAR)`, d[0], d[1], v[0], v[1])
@@ -194,45 +190,20 @@ func divideNumbers(a, b string) string {
 	}, a, b)
 }
 
-var (
-	numberPattern = regexp.MustCompile(numberSyntax)
-	specialNumber = regexp.MustCompile(`(?i)^\s*(nan|[-+]?inf(inity)?)\s*$`)
-)
-
-// plainNumber is parseNumber in the broker.
-func plainNumber(text string) (string, error) {
-	match := numberPattern.FindStringSubmatch(text)
-	switch {
-	case specialNumber.MatchString(text):
-		return "", errNotFinite
-	case match == nil:
-		return "", invalidText(types.Numeric, text)
-	}
-
-	exponent, _ := strconv.Atoi(match[5]) // It is 0 if there is none, and extreme if it is too long.
-	if exponent > maxExponent || exponent < -maxExponent {
-		return "", errOverflow
-	}
-
-	scale := len(match[3]+match[4]) - exponent
-	digits := strings.TrimLeft(match[2]+match[3]+match[4]+strings.Repeat("0", max(-scale, 0)), "0")
-	sign := ""
-	if match[1] == "-" && digits != "" {
-		sign = "-"
-	}
-
-	scale = max(scale, 0)
-	digits = strings.Repeat("0", max(scale+1-len(digits), 0)) + digits
-	return sign + strings.TrimSuffix(digits[:len(digits)-scale]+"."+digits[len(digits)-scale:], "."), nil
-}
+var specialNumber = regexp.MustCompile(`(?i)^\s*(nan|[-+]?inf(inity)?)\s*$`)
 
 // maxFixedScale leaves a fixed numeric room for the digits before its point.
 const maxFixedScale = 18
 
 func numericLiteral(text string) (Value, error) {
-	plain, err := plainNumber(text)
-	if err != nil {
-		return Value{}, err
+	plain, err := types.PlainNumber(text)
+	switch {
+	case errors.Is(err, strconv.ErrRange):
+		return Value{}, errOverflow
+	case err != nil && specialNumber.MatchString(text):
+		return Value{}, errNotFinite
+	case err != nil:
+		return Value{}, invalidText(types.Numeric, text)
 	}
 
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(plain, "-"), ".")

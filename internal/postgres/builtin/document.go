@@ -1,4 +1,185 @@
 package builtin
 
-// document says where a json or jsonb value comes from.
-type document struct{}
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/postgres/types"
+	"github.com/korvet-io/korvet/internal/query/sqltype"
+)
+
+// document has what is known about a json or a jsonb besides its text. With it, a chain such as a->'b'->>'c' reads its
+// root only once.
+type document struct {
+	// The value lies at steps below root, or below column if that is not nil.
+	root   string
+	column *NestedColumn
+	steps  []string
+
+	// The value has been built from parts, if kind is '{' or '['.
+	kind  byte
+	keys  []string
+	parts []Value
+}
+
+// NestedColumn is a table's column of structs, maps, or lists of those.
+//
+// A struct has forgotten which keys a record had, and how it spelled its names, numbers and times. So the column's jsonb
+// comes from the record's own JSON. Only a row without that has its cell as its JSON.
+type NestedColumn struct {
+	Cell string // SQL
+	Type sqltype.Type
+
+	Record string // SQL for the bytes of the record's value, or "" if no record has the column's JSON
+	Field  string // of that value
+	// HasSchemas means that some records have a schema, and may be no JSON, or have an envelope.
+	HasSchemas bool
+}
+
+// Value returns the column as jsonb.
+func (n *NestedColumn) Value() Value { return (&document{column: n}).value(types.JSONB) }
+
+// at returns the value one step below another.
+func (v Value) at(step string) Value {
+	below := document{root: v.text()}
+	if d := v.document; d != nil && d.kind == 0 {
+		below = *d
+	}
+	below.steps = append(slices.Clip(below.steps), step)
+	return below.value(v.Type)
+}
+
+// text returns a json's or a jsonb's text without spaces around it.
+func (v Value) text() string {
+	if v.Type.Is(types.JSON) {
+		return "trim(" + v.SQL + ", " + jsonSpaces + ")"
+	}
+	return v.SQL
+}
+
+func (d *document) value(t types.Type) Value {
+	v := Value{Type: t, document: d}
+	switch {
+	case d.column != nil:
+		v.SQL = d.column.read(d.steps)
+	case t.Is(types.JSON):
+		v.SQL = follow(d.root, stepList(d.steps))
+	default:
+		v.SQL = lookUp(d.root, d.steps)
+	}
+	return v
+}
+
+func stepList(steps []string) string {
+	quoted := make([]string, len(steps))
+	for i, step := range steps {
+		quoted[i] = Quote(step)
+	}
+	return "[" + strings.Join(quoted, ", ") + "]"
+}
+
+// respelledNumber matches a number that DuckDB may write in another way, and some other texts.
+const respelledNumber = `[\[:,]\s*-?\d+(\.\d+0\b|[.\d]*[eE]|[.\d]{16})`
+
+// lookUp is follow for constant steps of a jsonb. It is ten times faster for the documents that DuckDB reads rightly.
+func lookUp(root string, steps []string) string {
+	if len(steps) == 0 {
+		return root
+	}
+
+	pointer := ""
+	doubts := []string{respelledNumber}
+	for _, step := range steps {
+		key := step[1:]
+		if _, err := strconv.Atoi(strings.TrimSpace(key)); err == nil || key == "-" { // A pointer would take it for an index too.
+			return follow(root, stepList(steps))
+		}
+
+		pointer += "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(key)
+		quoted := regexp.QuoteMeta(quoteKey(key))
+		doubts = append(doubts, quoted+`\s*:(?s:.*)`+quoted+`\s*:`)
+	}
+
+	return Let(func(v ...string) string {
+		return fmt.Sprintf("CASE WHEN regexp_matches(%s, %s) THEN %s ELSE CAST(json_extract(%[1]s, %[4]s) AS VARCHAR) END",
+			v[0], Quote(strings.Join(doubts, "|")), follow(v[0], stepList(steps)), Quote(pointer))
+	}, root)
+}
+
+func quoteKey(key string) string { return string(types.Document{Kind: '"', Text: key}.Append(nil)) }
+
+// read returns the JSON at some steps below the column.
+func (n *NestedColumn) read(steps []string) string {
+	cell, t, rest := n.descend(steps)
+	fromCell := "CAST(" + t.ToDocument(cell) + " AS VARCHAR)"
+	if len(rest) < len(steps) {
+		fromCell = fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN coalesce(%s, 'null') END", n.parentOf(steps[:len(steps)-len(rest)]), fromCell)
+	}
+	switch {
+	case len(rest) > 0 && t.Name != "LIST" && t.Name != "MAP":
+		fromCell = "NULL"
+	case len(rest) > 0:
+		fromCell = lookUp(fromCell, rest)
+	}
+	if n.Record == "" {
+		return fmt.Sprintf("(CASE WHEN %s IS NOT NULL THEN CAST(%s AS VARCHAR) END)", n.Cell, fromCell)
+	}
+
+	// A field whose name differs only in case fills the same column.
+	name := quoteKey(n.Field)
+	record := Expand(fmt.Sprintf(`CASE WHEN contains($1, %s) THEN $1 ELSE regexp_replace($1, %s, %s) END`,
+		Quote(name), Quote(`(?i)`+regexp.QuoteMeta(name)+`\s*:`), Quote(strings.ReplaceAll(name, `\`, `\\`)+":")),
+		"ltrim(decode("+n.Record+", 'replace'), chr(65279) || "+jsonSpaces+")")
+
+	hasJSON := n.Record + " IS NOT NULL"
+	if n.HasSchemas {
+		hasJSON = Expand("CASE WHEN starts_with($1, '{') AND json_valid($1) THEN list_contains(json_keys($1), "+Quote(n.Field)+") END", record)
+	}
+	return fmt.Sprintf("(CASE WHEN %s IS NULL THEN NULL WHEN %s THEN %s ELSE %s END)",
+		n.Cell, hasJSON, lookUp(record, slices.Concat([]string{keyStep + n.Field}, steps)), fromCell)
+}
+
+// descend follows steps through the structs of the column's cell, and returns those that lead on from there.
+func (n *NestedColumn) descend(steps []string) (cell string, t sqltype.Type, rest []string) {
+	cell = n.Cell
+	t = n.Type
+	for i, step := range steps {
+		index := slices.IndexFunc(t.Children, func(child sqltype.Type) bool { return child.Field == step[1:] })
+		if t.Name != "STRUCT" || index < 0 || step[:1] == indexStep {
+			return cell, t, steps[i:]
+		}
+		cell = fmt.Sprintf("struct_extract(%s, %s)", cell, Quote(step[1:]))
+		t = t.Children[index]
+	}
+	return cell, t, nil
+}
+
+func (n *NestedColumn) parentOf(steps []string) string {
+	cell, _, _ := n.descend(steps[:len(steps)-1])
+	return cell
+}
+
+// isScalar reports whether a json or a jsonb is known to be no array and no object.
+func (v Value) isScalar() bool {
+	if v.Constant != nil {
+		return !strings.ContainsAny(*v.Constant, "[{")
+	}
+	if v.document == nil || v.document.column == nil {
+		return false
+	}
+
+	// A field of mixed kinds is text.
+	_, t, rest := v.document.column.descend(v.document.steps)
+	return len(rest) == 0 && len(t.Children) == 0 && (t.Name != "VARCHAR" || v.document.column.Record == "")
+}
+
+// Presence returns SQL that is NULL where a value is, and that may be cheaper.
+func Presence(v Value) string {
+	if d := v.document; d != nil && d.column != nil && len(d.steps) == 0 {
+		return d.column.Cell
+	}
+	return v.magnitude().SQL
+}

@@ -121,7 +121,7 @@ func parseInteger(c *Call) (string, error) {
 
 func readFloat(t types.Type) func(*Env, string) (string, error) {
 	return func(_ *Env, text string) (string, error) {
-		if !numberPattern.MatchString(text) && !specialNumber.MatchString(text) {
+		if _, err := types.PlainNumber(text); errors.Is(err, strconv.ErrSyntax) && !specialNumber.MatchString(text) {
 			return "", invalidText(t, text)
 		}
 

@@ -148,8 +148,8 @@ func roundNumeric(rounds bool) Emitter {
 
 		scale, isConstant := places.Int()
 		if !isConstant || scale < 0 || scale > maxFixedScale {
-			limited := Expand(Check(fmt.Sprint("$1 > ", maxExponent), sqlstate.NumericValueOutOfRange, errOverflow.Message,
-				fmt.Sprintf("CASE WHEN $1 < -%d THEN -%[1]d ELSE $1 END", 2*maxExponent)), places.SQL)
+			limited := Expand(Check(fmt.Sprint("$1 > ", types.MaxExponent), sqlstate.NumericValueOutOfRange, errOverflow.Message,
+				fmt.Sprintf("CASE WHEN $1 < -%d THEN -%[1]d ELSE $1 END", 2*types.MaxExponent)), places.SQL)
 			c.Result.Decimal.IsRounded = c.hasRoundedArg()
 			return rescale(NumericText(number), limited, rounds), nil
 		}
@@ -238,7 +238,7 @@ func leastScale(scale string, numbers ...string) string {
 	for _, number := range numbers {
 		scale += ", " + Expand(scaleOf, number)
 	}
-	return fmt.Sprintf("least(greatest(%s), %d)", scale, maxExponent)
+	return fmt.Sprintf("least(greatest(%s), %d)", scale, types.MaxExponent)
 }
 
 // logarithmWeight is PostgreSQL's estimate of the position of the first digit of a natural logarithm.

@@ -11,11 +11,7 @@ import (
 
 // Resolve chooses among the functions or operators with a name, by the chapter "Type Conversion" of PostgreSQL's manual.
 func (e *Env) Resolve(name string, args []Value) (*Function, error) {
-	overloads := table()[name]
-	if e.Extension != nil {
-		overloads = slices.Concat(overloads, e.Extension.Functions(name))
-	}
-
+	overloads := e.overloads(name)
 	given := make([]types.Type, len(args))
 	for i, arg := range args {
 		given[i] = arg.Type
@@ -174,7 +170,7 @@ func (f *Function) elementType(args []Value) (types.Type, error) {
 		return element, err
 	}
 	if element.Element != nil && f.Result.Is(anyArray) {
-		return element, errDimensions
+		return element, ErrDimensions
 	}
 
 	// The scale of a constant in quotes is not known yet.
@@ -184,7 +180,8 @@ func (f *Function) elementType(args []Value) (types.Type, error) {
 	return element.Unmodified(), nil
 }
 
-var errDimensions = Unsupported("arrays with more than one dimension")
+// ErrDimensions refuses an array within an array.
+var ErrDimensions = Unsupported("arrays with more than one dimension")
 
 func instance(declared, element types.Type) types.Type {
 	switch {

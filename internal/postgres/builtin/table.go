@@ -54,6 +54,7 @@ type Function struct {
 	Args       []types.Type
 	IsVariadic bool // The last argument may repeat.
 	Result     types.Type
+	Column     string // the name of a result that is no record, if it has one besides the function's
 
 	isNullable bool
 }
@@ -102,6 +103,10 @@ func Index(entries []Entry) map[string][]*Function {
 		f := &Function{Entry: entry, Name: match[3], Kind: Scalar, IsVariadic: match[5] != "", Result: mustType(match[6])}
 		if match[2] != "" {
 			f.Kind = Kind(match[2])
+		}
+		if fields := f.Result.Fields; len(fields) == 1 {
+			f.Column = fields[0].Name
+			f.Result = fields[0].Type
 		}
 		f.isNullable = match[1] != "" || (f.Kind != Scalar && f.Kind != Set)
 		for arg := range strings.FieldsSeq(strings.ReplaceAll(match[4], ",", " ")) {

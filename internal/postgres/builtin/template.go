@@ -18,7 +18,7 @@ var (
 	unfold = strings.NewReplacer("\n", " ", "\t", "")
 
 	// rooted has the marks of expressions that must be computed once, or that DuckDB does not allow in a lambda.
-	rooted = []string{"SELECT ", " OVER ", "unnest(", "random(", "uuid(", aggregateMark}
+	rooted = []string{"SELECT ", " OVER ", "unnest(", aggregateMark}
 )
 
 // maxRepeatedBytes is the size up to which an argument is repeated, which is faster than a lambda for cheap ones.
@@ -39,7 +39,7 @@ func Expand(template string, args ...string) string {
 	hasLambda := strings.Contains(template, "lambda ")
 	isBound := make([]bool, len(args))
 	for i, arg := range args {
-		isBound[i] = uses[i] > 1 && (len(arg) > maxRepeatedBytes || isRooted(arg))
+		isBound[i] = uses[i] > 1 && (len(arg) > maxRepeatedBytes || IsRooted(arg))
 		hasLambda = hasLambda || isBound[i]
 	}
 
@@ -48,7 +48,7 @@ func Expand(template string, args ...string) string {
 	operands := make([]string, len(args))
 	for i, arg := range args {
 		operands[i] = arg
-		if isBound[i] || (hasLambda && uses[i] > 0 && isRooted(arg)) {
+		if isBound[i] || (hasLambda && uses[i] > 0 && IsRooted(arg)) {
 			if variable == "" {
 				variable = variableFor(args...)
 			}
@@ -74,13 +74,19 @@ func indexOf(placeholder string) int {
 	return n - 1
 }
 
-func isRooted(sql string) bool {
+// IsVolatile reports whether an expression may have another value each time that it is computed.
+func IsVolatile(sql string) bool {
+	return strings.Contains(sql, "random(") || strings.Contains(sql, "uuid(")
+}
+
+// IsRooted reports whether an expression is volatile, or has a subquery, an aggregate, a window or a set.
+func IsRooted(sql string) bool {
 	for _, mark := range rooted {
 		if strings.Contains(sql, mark) {
 			return true
 		}
 	}
-	return false
+	return IsVolatile(sql)
 }
 
 // variableFor names a lambda's parameter after what it stands for. So it hides no other, and equal expressions have
@@ -97,7 +103,7 @@ func variableFor(sources ...string) string {
 func Let(body func(names ...string) string, args ...string) string {
 	isPlain := true
 	for _, arg := range args {
-		isPlain = isPlain && len(arg) <= maxRepeatedBytes && !isRooted(arg)
+		isPlain = isPlain && len(arg) <= maxRepeatedBytes && !IsRooted(arg)
 	}
 	if isPlain {
 		return "(" + body(args...) + ")"

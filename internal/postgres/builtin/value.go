@@ -6,6 +6,7 @@ package builtin
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,6 +32,7 @@ type Value struct {
 	Rows string
 
 	document *document // of a json or jsonb, if more is known than its text
+	widened  *widened  // of a numeric, if it has a faster form
 }
 
 // Null returns NULL of a type.
@@ -70,6 +72,18 @@ type Extension interface {
 	Functions(name string) []*Function
 	// Cast converts to or from a type such as regclass, in which case it reports true. The cast is known to be allowed.
 	Cast(env *Env, v Value, to types.Type) (_ Value, isHandled bool, _ error)
+}
+
+// Has reports whether a function of a name and a kind exists.
+func (e *Env) Has(name string, kind Kind) bool {
+	return slices.ContainsFunc(e.overloads(name), func(f *Function) bool { return f.Kind == kind })
+}
+
+func (e *Env) overloads(name string) []*Function {
+	if e.Extension == nil {
+		return table()[name]
+	}
+	return slices.Concat(table()[name], e.Extension.Functions(name))
 }
 
 // Variable returns the SQL for a text that travels beside the query, and so does not count toward its size.

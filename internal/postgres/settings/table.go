@@ -11,7 +11,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/postgres/charset"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
-	"github.com/korvet-io/korvet/internal/query/engine"
 )
 
 type setting struct {
@@ -166,9 +165,9 @@ func parseDuration(value string) (time.Duration, error) {
 
 func searchPath(value string) (string, error) {
 	for name := range strings.SplitSeq(value, ",") {
-		if !slices.Contains([]string{engine.LiveSchema, engine.CopiedSchema, "$user", "pg_catalog", ""}, unquoted(name)) {
+		if !slices.Contains([]string{LiveSchema, CopiedSchema, "$user", "pg_catalog", ""}, unquoted(name)) {
 			return value, noEffect(fmt.Sprintf("the schema %s does not exist: live tables are in %s, and copied ones in %s",
-				quote(unquoted(name)), engine.LiveSchema, engine.CopiedSchema))
+				quote(unquoted(name)), LiveSchema, CopiedSchema))
 		}
 	}
 	return value, nil
@@ -178,11 +177,17 @@ func searchPath(value string) (string, error) {
 // since both have the same names.
 func schemasIn(path string) (schemas []string) {
 	for name := range strings.SplitSeq(path, ",") {
-		if name := unquoted(name); name == engine.LiveSchema || name == engine.CopiedSchema {
+		if name := unquoted(name); name == LiveSchema || name == CopiedSchema {
 			schemas = append(schemas, name)
 		}
 	}
-	return append(schemas, engine.LiveSchema)
+	return append(schemas, LiveSchema)
 }
 
 func unquoted(name string) string { return strings.ToLower(strings.Trim(name, `" `)) }
+
+// The schemas that have the topics' tables.
+const (
+	LiveSchema   = "public"
+	CopiedSchema = "copied"
+)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"math"
 	"strconv"
 	"strings"
@@ -13,7 +14,7 @@ import (
 // codec turns the cells of a result into PostgreSQL's two forms. The text forms are written here, since pgtype's are
 // those that PostgreSQL reads, and not always those that it prints and that drivers expect.
 type codec struct {
-	// expression makes DuckDB print a cell. In it, @ stands for the value. "" is DuckDB's own text.
+	// expression makes DuckDB print a cell. In it, $1 stands for the value. "" is DuckDB's own text.
 	expression string
 	text       func(dst, cell []byte, zone *time.Location) ([]byte, error)
 	binary     func(dst, cell []byte) ([]byte, error)
@@ -42,6 +43,11 @@ var textCodec = codec{
 	binary: func(dst, cell []byte) ([]byte, error) { return append(dst, cell...), nil },
 }
 
+var printedCodec = codec{
+	text:   sameText,
+	binary: func(dst, _ []byte) ([]byte, error) { return dst, errors.New("korvet sends this type only as text") },
+}
+
 var boolCodec = codec{
 	text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
 		return append(dst, cell[:min(len(cell), 1)]...), nil
@@ -55,7 +61,7 @@ var boolCodec = codec{
 }
 
 var byteaCodec = codec{
-	expression: "hex(@)",
+	expression: "hex($1)",
 	text: func(dst, cell []byte, _ *time.Location) ([]byte, error) {
 		const lowerCase = 0x20 // Digits already have this bit.
 		dst = append(dst, `\x`...)

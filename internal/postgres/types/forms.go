@@ -59,9 +59,7 @@ func (t Type) DuckDB() string {
 	case t.Is(Record):
 		return "VARCHAR" // Only NULL has no fields.
 	}
-
-	name, _, _ := strings.Cut(t.duckDB, ",")
-	return name
+	return t.duckDB
 }
 
 // modifierOffset is added to the modifiers of numerics and texts.

@@ -14,8 +14,8 @@ import (
 const (
 	// sinceEpoch prints microseconds since 1970, which is several times faster than DuckDB's text for a time zone. The
 	// infinities are the largest numbers.
-	sinceEpoch = "coalesce(epoch_us(@), CASE WHEN @ = 'infinity' THEN 9223372036854775807 " +
-		"WHEN @ = '-infinity' THEN -9223372036854775807 END)"
+	sinceEpoch = "coalesce(epoch_us($1), CASE WHEN $1 = 'infinity' THEN 9223372036854775807 " +
+		"WHEN $1 = '-infinity' THEN -9223372036854775807 END)"
 
 	// postgresEpoch is the start of the year 2000, from which the binary forms count.
 	postgresEpoch = 946_684_800_000_000

@@ -1,14 +1,11 @@
-// Package types gives DuckDB's types those of PostgreSQL, and converts values between the two.
+// Package types has PostgreSQL's types, the forms in which DuckDB holds their values, and their text and binary forms.
 package types
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
-
-	"github.com/korvet-io/korvet/internal/query/sqltype"
 )
 
 // Type is one of PostgreSQL's types.
@@ -25,9 +22,8 @@ type Type struct {
 	Decimal Decimal // of a numeric
 	Fields  []Field // of a record
 
-	// duckDB names the types whose values get this one. The first is that of parameters.
-	duckDB string
-	codec  *codec // nil if only parameters have this type
+	duckDB string // see DuckDB
+	codec  *codec // nil for an array
 }
 
 func scalar(oid, arrayOID uint32, name, sqlName string, size int16, category byte, duckDB string, c *codec) Type {
@@ -39,41 +35,42 @@ func scalar(oid, arrayOID uint32, name, sqlName string, size int16, category byt
 
 // The types that are no arrays.
 var (
-	Text    = scalar(pgtype.TextOID, pgtype.TextArrayOID, "text", "text", -1, 'S', "VARCHAR", &textCodec)
-	Varchar = scalar(pgtype.VarcharOID, pgtype.VarcharArrayOID, "varchar", "character varying", -1, 'S', "VARCHAR", &textCodec)
-	BPChar  = scalar(pgtype.BPCharOID, pgtype.BPCharArrayOID, "bpchar", "character", -1, 'S', "VARCHAR", &textCodec)
-	Name    = scalar(pgtype.NameOID, pgtype.NameArrayOID, "name", "name", 64, 'S', "VARCHAR", &textCodec)
-	Char    = scalar(pgtype.QCharOID, pgtype.QCharArrayOID, "char", `"char"`, 1, 'Z', "VARCHAR", &textCodec)
-	JSON    = scalar(pgtype.JSONOID, pgtype.JSONArrayOID, "json", "json", -1, 'U', "VARCHAR,JSON", &textCodec)
-	JSONB   = scalar(pgtype.JSONBOID, pgtype.JSONBArrayOID, "jsonb", "jsonb", -1, 'U', "VARCHAR", &textCodec)
-	Bool    = scalar(pgtype.BoolOID, pgtype.BoolArrayOID, "bool", "boolean", 1, 'B', "BOOLEAN", &boolCodec)
-	Bytea   = scalar(pgtype.ByteaOID, pgtype.ByteaArrayOID, "bytea", "bytea", -1, 'U', "BLOB", &byteaCodec)
-	UUID    = scalar(pgtype.UUIDOID, pgtype.UUIDArrayOID, "uuid", "uuid", 16, 'U', "UUID", &uuidCodec)
+	Text     = scalar(pgtype.TextOID, pgtype.TextArrayOID, "text", "text", -1, 'S', "VARCHAR", &textCodec)
+	Varchar  = scalar(pgtype.VarcharOID, pgtype.VarcharArrayOID, "varchar", "character varying", -1, 'S', "VARCHAR", &textCodec)
+	BPChar   = scalar(pgtype.BPCharOID, pgtype.BPCharArrayOID, "bpchar", "character", -1, 'S', "VARCHAR", &textCodec)
+	Name     = scalar(pgtype.NameOID, pgtype.NameArrayOID, "name", "name", 64, 'S', "VARCHAR", &textCodec)
+	Char     = scalar(pgtype.QCharOID, pgtype.QCharArrayOID, "char", `"char"`, 1, 'Z', "VARCHAR", &textCodec)
+	JSON     = scalar(pgtype.JSONOID, pgtype.JSONArrayOID, "json", "json", -1, 'U', "VARCHAR", &textCodec)
+	JSONB    = scalar(pgtype.JSONBOID, pgtype.JSONBArrayOID, "jsonb", "jsonb", -1, 'U', "VARCHAR", &jsonbCodec)
+	JSONPath = scalar(pgtype.JSONPathOID, pgtype.JSONPathArrayOID, "jsonpath", "jsonpath", -1, 'U', "VARCHAR", &printedCodec)
+	Bool     = scalar(pgtype.BoolOID, pgtype.BoolArrayOID, "bool", "boolean", 1, 'B', "BOOLEAN", &boolCodec)
+	Bytea    = scalar(pgtype.ByteaOID, pgtype.ByteaArrayOID, "bytea", "bytea", -1, 'U', "BLOB", &byteaCodec)
+	UUID     = scalar(pgtype.UUIDOID, pgtype.UUIDArrayOID, "uuid", "uuid", 16, 'U', "UUID", &uuidCodec)
 
-	Int2    = scalar(pgtype.Int2OID, pgtype.Int2ArrayOID, "int2", "smallint", 2, 'N', "SMALLINT,TINYINT,UTINYINT", integerCodec(2))
-	Int4    = scalar(pgtype.Int4OID, pgtype.Int4ArrayOID, "int4", "integer", 4, 'N', "INTEGER,USMALLINT", integerCodec(4))
+	Int2    = scalar(pgtype.Int2OID, pgtype.Int2ArrayOID, "int2", "smallint", 2, 'N', "SMALLINT", integerCodec(2))
+	Int4    = scalar(pgtype.Int4OID, pgtype.Int4ArrayOID, "int4", "integer", 4, 'N', "INTEGER", integerCodec(4))
 	Int8    = scalar(pgtype.Int8OID, pgtype.Int8ArrayOID, "int8", "bigint", 8, 'N', "BIGINT", integerCodec(8))
 	OID     = scalar(pgtype.OIDOID, pgtype.OIDArrayOID, "oid", "oid", 4, 'N', "UINTEGER", &oidCodec)
 	Float4  = scalar(pgtype.Float4OID, pgtype.Float4ArrayOID, "float4", "real", 4, 'N', "FLOAT", floatCodec(32))
 	Float8  = scalar(pgtype.Float8OID, pgtype.Float8ArrayOID, "float8", "double precision", 8, 'N', "DOUBLE", floatCodec(64))
 	Numeric = scalar(pgtype.NumericOID, pgtype.NumericArrayOID, "numeric", "numeric", -1, 'N',
-		"VARCHAR,DECIMAL,HUGEINT,UHUGEINT,UBIGINT,BIGNUM", &numericCodec)
+		"VARCHAR", &numericCodec)
 
 	Date      = scalar(pgtype.DateOID, pgtype.DateArrayOID, "date", "date", 4, 'D', "DATE", &dateCodec)
 	Time      = scalar(pgtype.TimeOID, pgtype.TimeArrayOID, "time", "time without time zone", 8, 'D', "TIME", &timeCodec)
 	Interval  = scalar(pgtype.IntervalOID, pgtype.IntervalArrayOID, "interval", "interval", 16, 'T', "INTERVAL", &intervalCodec)
 	Timestamp = scalar(pgtype.TimestampOID, pgtype.TimestampArrayOID, "timestamp", "timestamp without time zone", 8, 'D',
-		"TIMESTAMP,TIMESTAMP_S,TIMESTAMP_MS,TIMESTAMP_NS", &timestampCodec)
+		"TIMESTAMP", &timestampCodec)
 	Timestamptz = scalar(pgtype.TimestamptzOID, pgtype.TimestamptzArrayOID, "timestamptz", "timestamp with time zone", 8, 'D',
 		"TIMESTAMP WITH TIME ZONE", &timestamptzCodec)
 
 	// Unknown is the type of NULL, of a constant in quotes and of a parameter, until its use decides.
 	Unknown = scalar(pgtype.UnknownOID, 0, "unknown", "unknown", -2, 'X', "VARCHAR", &textCodec)
 	Void    = scalar(2278, 0, "void", "void", 4, 'P', "VARCHAR", &textCodec)
-	Record  = scalar(pgtype.RecordOID, pgtype.RecordArrayOID, "record", "record", -1, 'P', "STRUCT", &textCodec)
+	Record  = scalar(pgtype.RecordOID, pgtype.RecordArrayOID, "record", "record", -1, 'P', "STRUCT", &printedCodec)
 
 	scalars = []Type{
-		Text, Varchar, BPChar, Name, Char, JSON, JSONB, Bool, Bytea, UUID, Int2, Int4, Int8, OID, Float4, Float8, Numeric,
+		Text, Varchar, BPChar, Name, Char, JSON, JSONB, JSONPath, Bool, Bytea, UUID, Int2, Int4, Int8, OID, Float4, Float8, Numeric,
 		Date, Time, Interval, Timestamp, Timestamptz, Void, Record,
 	}
 )
@@ -120,71 +117,17 @@ func ByOID(oid uint32) (_ Type, ok bool) {
 	return Type{}, false
 }
 
-// otherNames has the SQL names of types that are neither Type.Name nor Type.SQLName.
-var otherNames = map[string]string{"int": "int4", "float": "float8", "decimal": "numeric", "char": "bpchar"}
-
-// ByName returns one of All that is no array.
+// ByName returns one of All that is no array, by its name in pg_type.
 func ByName(name string) (_ Type, ok bool) {
-	i := slices.IndexFunc(scalars, func(t Type) bool {
-		return t.Name == name || t.SQLName == name || t.Name == otherNames[name]
-	})
+	i := slices.IndexFunc(scalars, func(t Type) bool { return t.Name == name })
 	if i < 0 {
 		return Type{}, false
 	}
 	return scalars[i], true
 }
 
-// Of returns the type for one that DuckDB's DESCRIBE has printed. A list of plain values is an array, and any other
-// nested type is json. A type that PostgreSQL lacks is text.
-func Of(duckDBType string) Type {
-	parsed := sqltype.Parse(duckDBType)
-	isList := parsed.Name == "LIST" && len(parsed.Children) == 1
-	if isList {
-		parsed = parsed.Children[0]
-	}
-	if isNested(parsed) || (isList && parsed.Name == "JSON") {
-		return JSON
-	}
+// CellTemplate returns the SQL that gives the value $1 the form that AppendText and AppendBinary take.
+func (t Type) CellTemplate() string { return cmp.Or(t.codec.expression, "$1") }
 
-	t := scalarOf(parsed.Name)
-	var precision, scale int32
-	if n, _ := fmt.Sscanf(duckDBType, "DECIMAL(%d,%d)", &precision, &scale); n == 2 {
-		const lengthBytes = 4 // PostgreSQL adds them to every modifier.
-		t.Modifier = precision<<16 + scale + lengthBytes
-	}
-
-	if isList {
-		return t.Array()
-	}
-	return t
-}
-
-func isNested(t sqltype.Type) bool { return len(t.Children) > 0 && t.Name != "UNION" }
-
-func scalarOf(duckDBName string) Type {
-	for _, t := range scalars {
-		if slices.Contains(strings.Split(t.duckDB, ","), duckDBName) {
-			return t
-		}
-	}
-	return Text
-}
-
-// Cell is an engine.CellForm. It gives a value the form that AppendText and AppendBinary of its Type take.
-func Cell(duckDBType, value string) string {
-	t := Of(duckDBType)
-	switch {
-	case t.Element != nil:
-		return fmt.Sprintf("to_json(list_transform(%s, lambda element: (%s)::VARCHAR))", value, t.Element.cell("element"))
-	case t.OID == pgtype.JSONOID && duckDBType != "JSON":
-		return sqltype.Parse(duckDBType).ToDocument(value)
-	}
-	return t.cell(value)
-}
-
-func (t Type) cell(value string) string {
-	if t.codec.expression == "" {
-		return value
-	}
-	return strings.ReplaceAll(t.codec.expression, "@", value)
-}
+// IsPrinted reports whether a cell is the text of the type's output function, and has no binary form.
+func (t Type) IsPrinted() bool { return t.codec == &printedCodec }

@@ -90,7 +90,7 @@ func (e *Engine) execute(j *job, g grant, ticket *schedule.Ticket) error {
 	ctx, cancel := e.withTimeout(j, g, ticket)
 	defer cancel()
 
-	s, err := e.pool.acquire(owner{j.caller, j.dialectSetup()}, g)
+	s, err := e.pool.acquire(j.caller, g)
 	if err != nil {
 		return err
 	}

@@ -40,11 +40,7 @@ func (e *Engine) audit(j *job, err error) {
 		return
 	}
 
-	action := "run"
-	if _, onlyDescribes := j.output.(*description); onlyDescribes {
-		action = "describe"
-	}
-	entry := audit.By(j.caller, "").Changed(action, "query", j.id)
+	entry := audit.By(j.caller, "").Changed("run", "query", j.id)
 	entry.Kind = audit.Query
 	entry.Tables = j.loaded.sorted()
 	if failure, ok := errors.AsType[*Error](err); ok {

@@ -72,7 +72,7 @@ func (x *execution) bindWithViews() ([]result.Column, error) {
 
 		x.visit.guarded.Store(nil)
 		namespace := x.settings.Namespace
-		views := x.visit.views.Statements(sqltext.CatalogAlias(namespace), x.job.schemas(namespace))
+		views := x.visit.views.Statements(sqltext.CatalogAlias(namespace), []string{x.settings.liveNamespace(), namespace})
 		if _, err := x.session.exchange("ROLLBACK; "+views+"BEGIN;", maxAnswerBytes); err != nil {
 			return nil, err
 		}

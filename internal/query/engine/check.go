@@ -12,6 +12,9 @@ import (
 // MaxQueryBytes bounds the text of a query.
 const MaxQueryBytes = 256 << 10
 
+// pathCharacters are in no topic's name. DuckDB takes the name of a missing table for a path.
+const pathCharacters = `/\:*?[~`
+
 var (
 	// tableFunctions are those that a query may call. None of them takes a path, a table's name or SQL.
 	tableFunctions = []string{"generate_series", "json_each", "json_tree", "range", "unnest"}
@@ -88,9 +91,8 @@ func (o *outline) check() error {
 		return failure(Invalid, "the text has %d statements: run one at a time", o.Statements)
 	}
 
-	// DuckDB takes the name of a missing table for a path. No topic has these characters in its name.
 	for _, name := range o.Names {
-		if strings.ContainsAny(name, `/\:*?[~`) {
+		if strings.ContainsAny(name, pathCharacters) {
 			return failure(Invalid, "%.200q is not a table: a query cannot read files or URLs", name)
 		}
 	}

@@ -15,31 +15,6 @@ import (
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
-// Describe returns the columns of a query's result, without running the query. Its errors are those of Run.
-func (e *Engine) Describe(ctx context.Context, q Query) ([]result.Column, error) {
-	out := &description{}
-	err := e.run(ctx, q, out)
-	return out.columns, err
-}
-
-// description is an output without rows.
-type description struct{ columns []result.Column }
-
-func (*description) isStream() bool       { return false }
-func (*description) hasBegun() bool       { return false }
-func (*description) finish(time.Duration) {}
-
-func (d *description) fetch(x *execution, columns []result.Column) error {
-	d.columns = columns
-	if x.statement.explain != "" {
-		d.columns = planColumns()
-	}
-	return nil
-}
-
-// CellForm returns an expression for the text of a value, given the name of its type and an expression for the value.
-type CellForm func(typeName, value string) string
-
 // Cursor reads a whole result row by row. One goroutine at a time may use it.
 type Cursor struct {
 	Columns  []result.Column
@@ -60,10 +35,10 @@ type Cursor struct {
 // Open runs a query like Run, and returns when its first rows are ready. The query goes on to its end whether or not
 // anybody reads them. The cursor must be closed, and ends with ctx. It also ends if nobody reads its rows for the time
 // of Limits.TimeoutMs, or if they take too much of Limits.SpillBytes.
-func (e *Engine) Open(ctx context.Context, q Query, form CellForm) (*Cursor, error) {
+func (e *Engine) Open(ctx context.Context, q Query) (*Cursor, error) {
 	c := &Cursor{settings: &e.settings, ended: make(chan struct{})}
 	c.ctx, c.stop = context.WithCancelCause(ctx)
-	f := &feed{spools: e.spools, form: form, opened: make(chan struct{})}
+	f := &feed{spools: e.spools, opened: make(chan struct{})}
 
 	failed := make(chan error, 1)
 	go func() {

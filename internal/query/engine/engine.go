@@ -145,6 +145,16 @@ func (e *Engine) run(ctx context.Context, q Query, out output) (err error) {
 	return nil
 }
 
+// RecordRefused counts and audits a query that has failed before it had a translation.
+func (e *Engine) RecordRefused(ctx context.Context, q Query, cause error) {
+	j := newJob(ctx, q, &feed{})
+	defer j.stop(nil)
+	if _, isOwn := errors.AsType[*Error](cause); !isOwn {
+		cause = failure(Invalid, "%v", cause)
+	}
+	e.audit(j, e.report(j, cause))
+}
+
 // report records a failed query, and returns its error as an *Error. It does not log the query, which may hold
 // personal data.
 func (e *Engine) report(j *job, err error) error {

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/query/flaws"
 	"github.com/korvet-io/korvet/internal/query/hints"
@@ -38,7 +38,10 @@ func (x *execution) run(ctx context.Context) (err error) {
 		return err
 	}
 
-	x.visit = &visit{refusals: map[string]*Error{}, aliases: x.job.aliases(x.settings.Namespace)}
+	x.visit = &visit{refusals: map[string]*Error{}}
+	if x.job.Translation != nil {
+		x.visit.translated = x.job.Translation.Tables
+	}
 	x.visit.loaded = &x.job.loaded
 	x.visit.flaws = flaws.NewCheck(x.statement.script)
 	x.visit.tables.Namespace = x.settings.Namespace
@@ -55,6 +58,9 @@ func (x *execution) checkAndRun(ctx context.Context) error {
 		return err
 	}
 
+	if err := x.session.setTimeZone(&x.job.Query); err != nil {
+		return err
+	}
 	defer x.forgetVariables()
 	if err := x.setVariables(x.statement.variables); err != nil {
 		return err
@@ -96,12 +102,14 @@ func (x *execution) forgetVariables() {
 
 // isCopied reports whether a schema has the copied tables. "" is the schema of the names without one.
 func (x *execution) isCopied(schema string) bool {
-	name := strings.ToLower(cmp.Or(schema, x.job.schema(x.settings.Namespace)))
-	return strings.EqualFold(cmp.Or(x.visit.aliases[name], name), x.settings.Namespace)
+	return strings.EqualFold(schema, x.settings.Namespace)
 }
 
+// liveNamespace is that of the tables that a query names without one.
+func (s *Settings) liveNamespace() string { return s.Namespace + endpoint.LiveSuffix }
+
 func (x *execution) inTransaction() error {
-	if err := x.session.attach(x.settings.Namespace, x.job.schema(x.settings.Namespace)); err != nil {
+	if err := x.session.attach(x.settings.Namespace, x.settings.liveNamespace()); err != nil {
 		return err
 	}
 	defer x.session.detach(x.settings.Namespace)
@@ -115,29 +123,21 @@ func (x *execution) inTransaction() error {
 }
 
 // bindQuery has DuckDB load the query's tables, and returns the columns of the result.
-func (x *execution) bindQuery() (_ []result.Column, err error) {
-	switch {
-	case x.job.Translation != nil:
-		err = x.applyTranslation(x.job.Translation)
-	case x.visit.outline.listsColumns():
-		err = x.loadAllTables()
-	}
-	if err != nil {
-		return nil, err
+func (x *execution) bindQuery() ([]result.Column, error) {
+	if x.visit.outline.listsColumns() {
+		if err := x.loadAllTables(); err != nil {
+			return nil, err
+		}
 	}
 	return x.describe()
 }
 
 func (x *execution) describe() ([]result.Column, error) {
 	description := "(DESCRIBE FROM " + x.statement.source() + ")"
-	if x.job.Translation != nil {
-		description = describing(x.statement.sql)
-	}
-
 	columns, err := ask[result.Column](x.session.shell,
 		"SELECT json_array({name: column_name, type: column_type}) FROM "+description+";")
 	thrown, ok := errors.AsType[*exception](err)
-	if !ok {
+	if !ok || x.job.Translation != nil {
 		return columns, err
 	}
 

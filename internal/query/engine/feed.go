@@ -18,7 +18,6 @@ const openingDelay = 100 * time.Millisecond
 // slots never wait for the reader.
 type feed struct {
 	spools *spool.Store
-	form   CellForm
 
 	// These are those of the current attempt. They stay as they are once the cursor is open.
 	spool    *spool.Spool // nil before the first fetch
@@ -44,11 +43,7 @@ func (f *feed) fetch(x *execution, columns []result.Column) error {
 		return f.fetchPlan(x)
 	}
 
-	cells := make([]string, len(columns))
-	for i, column := range columns {
-		cells[i] = f.form(column.Type, fmt.Sprintf("#%d", i+1))
-	}
-	query := "SELECT " + strings.Join(cells, ", ") + " FROM " + x.statement.source() + withoutBatches(len(cells))
+	query := "FROM " + x.statement.source()
 	return x.session.copyOutput(csvStatement(query), writerFunc(func(part []byte) error { return f.add(x, part) }))
 }
 

@@ -18,9 +18,9 @@ import (
 // maxPlanBytes bounds a serialized plan, which repeats the type of a nested column wherever that is used.
 const maxPlanBytes = 32 << 20
 
-// judge refuses or guards a loaded table whose flaws would make the query's answer wrong. urlPath is that of DuckDB's
-// request, and request the one that the catalog has answered.
-func (r *relay) judge(v *visit, urlPath string, request *http.Request, response *heldResponse) error {
+// judge refuses or guards a loaded table whose flaws would make the query's answer wrong.
+func (r *relay) judge(v *visit, request *http.Request, response *heldResponse) error {
+	urlPath := request.URL.Path
 	name, isTable := catalogrelay.TableOf(urlPath)
 	if !isTable || response.status != http.StatusOK || v.onlyLists(name) {
 		return nil
@@ -64,7 +64,7 @@ func (x *execution) bindChecked() ([]result.Column, error) {
 // planOnStandIns ends the query's transaction, and begins another, in which DuckDB loads the tables again.
 func (x *execution) planOnStandIns() error {
 	namespace := x.settings.Namespace
-	schema := x.job.schema(namespace)
+	schema := x.settings.liveNamespace()
 	x.session.detach(namespace)
 	x.visit.views.Clear()
 

@@ -20,17 +20,14 @@ const (
 	maxDigits = 38
 )
 
-// Value is that of a variable. The zero value is NULL.
-type Value struct{ expression string }
+// valueOf returns a text, cast to a type. The type's name must not come from a user.
+func valueOf(typeName, text string) string { return sqltext.Data(text) + "::" + typeName }
 
-// ValueOf returns a text, cast to a type. The type's name must not come from a user.
-func ValueOf(typeName, text string) Value { return Value{sqltext.Data(text) + "::" + typeName} }
-
-// ListOf is ValueOf for a list, in which nil is NULL. It passes the elements as strings in one JSON text, which DuckDB
+// listOf returns SQL for a list, in which nil is NULL. It passes the elements as strings in one JSON text, which DuckDB
 // reads much faster than a list in SQL.
-func ListOf(typeName string, texts []*string) Value {
+func listOf(typeName string, texts []*string) string {
 	encoded, _ := json.Marshal(append([]*string{}, texts...)) // Strings always encode.
-	return ValueOf("JSON::VARCHAR[]::"+typeName+"[]", string(encoded))
+	return valueOf("JSON::VARCHAR[]::"+typeName+"[]", string(encoded))
 }
 
 // Variable returns the SQL that reads a variable.
@@ -98,7 +95,7 @@ func parameterExpression(value any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return ValueOf(t.String(), text).expression, nil
+	return valueOf(t.String(), text), nil
 }
 
 func listExpression(list []any) (string, error) {
@@ -118,7 +115,7 @@ func listExpression(list []any) (string, error) {
 	if t.kind == "" {
 		return "[" + strings.TrimSuffix(strings.Repeat("NULL,", len(list)), ",") + "]", nil
 	}
-	return ListOf(t.String(), texts).expression, nil
+	return listOf(t.String(), texts), nil
 }
 
 // parameterType is the narrowest type for some values. For one value it is the type of the same constant in SQL.
@@ -129,7 +126,6 @@ type parameterType struct {
 	wholeDigits, scale int
 	bits               int // of an integer that holds all whole numbers
 	hasExponent        bool
-	isDecimal          bool // even without a fraction
 }
 
 const number = "number"
@@ -199,17 +195,6 @@ func BlobText(data []byte) string {
 	return string(text)
 }
 
-// DecimalType returns the narrowest DECIMAL that holds some numbers, or else DOUBLE.
-func DecimalType(numbers []string) string {
-	t := parameterType{kind: number, wholeDigits: 1, isDecimal: true}
-	for _, text := range numbers {
-		if t.addNumber(text) != nil {
-			return "DOUBLE"
-		}
-	}
-	return t.String()
-}
-
 // String returns the type's name in SQL.
 func (t parameterType) String() string {
 	switch {
@@ -217,7 +202,7 @@ func (t parameterType) String() string {
 		return t.kind
 	case t.hasExponent || t.wholeDigits+t.scale > maxDigits:
 		return "DOUBLE"
-	case t.scale > 0 || t.isDecimal:
+	case t.scale > 0:
 		return fmt.Sprintf("DECIMAL(%d,%d)", t.wholeDigits+t.scale, t.scale)
 	}
 	return fmt.Sprint("INT", t.bits)

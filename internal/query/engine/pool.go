@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/query/confine"
+
+	"github.com/korvet-io/korvet/internal/security"
 )
 
 const (
@@ -36,7 +38,7 @@ type pool struct {
 }
 
 // acquire returns a session for one query, which must hold the slots of its grant.
-func (p *pool) acquire(owner owner, g grant) (*session, error) {
+func (p *pool) acquire(owner security.Caller, g grant) (*session, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -75,7 +77,7 @@ func (p *pool) withSpareMemory(s *session, g grant) grant {
 }
 
 // takeIdle returns the owner's session with the freshest cache, or nil. It needs the lock.
-func (p *pool) takeIdle(owner owner) *session {
+func (p *pool) takeIdle(owner security.Caller) *session {
 	for _, s := range slices.Backward(p.sessions) {
 		if s.idle != nil && s.owner == owner && s.isRunning() {
 			s.idle.Stop()
@@ -87,7 +89,7 @@ func (p *pool) takeIdle(owner owner) *session {
 }
 
 // start needs the lock.
-func (p *pool) start(owner owner) (*session, error) {
+func (p *pool) start(owner security.Caller) (*session, error) {
 	if len(p.sessions) >= p.settings.Concurrent {
 		p.retireOneIdle()
 	}

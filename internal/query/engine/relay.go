@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,8 +31,8 @@ type visit struct {
 	tables hints.Tables
 	flaws  *flaws.Check
 	loaded *loadedTables
-	// aliases has the catalog's namespace for each other name that the query may use for it.
-	aliases map[string]string
+	// translated has the tables that a translation was written for.
+	translated []*Table
 
 	outline      *outline
 	readsHistory bool      // see sqltext.Script.ReadsHistory
@@ -79,8 +78,6 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 
-	asked := request.URL.Path
-	request.URL = v.withoutAlias(*request.URL)
 	if refusal := v.tables.Refusal(request.URL.Path); refusal != "" {
 		v.noteOutcome(request.URL.Path, Invalid, refusal)
 		http.Error(w, refusal, http.StatusBadRequest)
@@ -91,9 +88,12 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	response := &heldResponse{header: w.Header(), status: http.StatusOK}
 	r.catalog.ServeHTTP(response, request)
 	v.noteCatalog(request.URL.Path, response)
-	err := r.judge(v, asked, request, response)
+	err := v.checkColumns(request.URL.Path, response)
 	if err == nil {
-		err = v.guardBackfill(asked, response)
+		err = r.judge(v, request, response)
+	}
+	if err == nil {
+		err = v.guardBackfill(request.URL.Path, response)
 	}
 	if err != nil {
 		v.noteFailure(request.URL.Path, err)
@@ -103,19 +103,6 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 
 	w.WriteHeader(response.status)
 	_, _ = response.WriteTo(w) // DuckDB may have been stopped.
-}
-
-// withoutAlias gives a request to the catalog the true name of its namespace.
-func (v *visit) withoutAlias(address url.URL) *url.URL {
-	const namespaces = endpoint.ServedCatalog + "/v1/namespaces/"
-	rest, hasNamespace := strings.CutPrefix(address.Path, namespaces)
-	name, _, _ := strings.Cut(rest, "/")
-	namespace, isAlias := v.aliases[strings.ToLower(name)]
-	if hasNamespace && isAlias {
-		address.Path = namespaces + namespace + rest[len(name):]
-		address.RawPath = ""
-	}
-	return &address
 }
 
 // heldResponse keeps a response from DuckDB until it has been noted, since the query may end right after it.
@@ -134,21 +121,24 @@ func (h *heldResponse) replace(body []byte) {
 	h.Write(body)
 }
 
-func (v *visit) noteCatalog(urlPath string, response *heldResponse) {
-	kind := Unavailable
-	switch response.status {
+// kindOfStatus takes that of a failed request to the catalog.
+func kindOfStatus(status int) Kind {
+	switch status {
 	case http.StatusForbidden:
-		kind = Denied
+		return Denied
 	case http.StatusBadRequest:
-		kind = Invalid
+		return Invalid
 	}
+	return Unavailable
+}
 
+func (v *visit) noteCatalog(urlPath string, response *heldResponse) {
 	// DuckDB asks for many names that are no tables, and explains a missing one itself.
 	var cause string
 	if response.status >= http.StatusBadRequest && response.status != http.StatusNotFound {
 		cause = catalogrelay.ErrorMessage(response.Bytes())
 	}
-	v.noteOutcome(urlPath, kind, cause)
+	v.noteOutcome(urlPath, kindOfStatus(response.status), cause)
 
 	if table, isTable := catalogrelay.TableOf(urlPath); isTable && response.status == http.StatusOK {
 		v.loaded.add(catalogrelay.NamespaceOf(urlPath), table)

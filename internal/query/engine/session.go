@@ -15,21 +15,16 @@ import (
 	"github.com/korvet-io/korvet/internal/security"
 )
 
-// owner says whose queries a session may run.
-type owner struct {
-	caller       security.Caller
-	dialectSetup string // Translation.Setup, or "" for DuckDB's own SQL
-}
-
 // session is a shell with its relay and its spill folder. It runs the queries of one owner, one after another.
 type session struct {
 	*shell
-	relay   *relay
-	folder  *spill.Folder // nil if it could not be created
-	owner   owner
-	started time.Time
-	setup   string // the statements that must precede the first query; empty once they have run
-	applied grant  // what DuckDB has been told
+	relay    *relay
+	folder   *spill.Folder // nil if it could not be created
+	owner    security.Caller
+	timeZone string
+	started  time.Time
+	setup    string // the statements that must precede the first query; empty once they have run
+	applied  grant  // what DuckDB has been told
 
 	// These are written under the pool's lock.
 	grant grant       // of the current query, or what it may keep while it is idle
@@ -37,12 +32,12 @@ type session struct {
 }
 
 // startSession returns a session, for which cleanUp must be called.
-func startSession(settings *Settings, owner owner) (*session, error) {
+func startSession(settings *Settings, owner security.Caller) (*session, error) {
 	duckdb, err := install.Find(settings.DuckDBDir)
 	if err != nil {
 		return nil, err
 	}
-	s := &session{owner: owner, started: time.Now()}
+	s := &session{owner: owner, timeZone: defaultTimeZone, started: time.Now()}
 	s.relay, err = startRelay(settings.Catalog, settings.Files)
 	if err != nil {
 		return nil, err
@@ -64,7 +59,7 @@ func startSession(settings *Settings, owner owner) (*session, error) {
 	}
 
 	context.AfterFunc(s.life, s.relay.Close)
-	s.setup = loadStatements(duckdb, spillPath) + owner.dialectSetup + lockStatements(s.relay.Address.String())
+	s.setup = loadStatements(duckdb, spillPath) + lockStatements(s.relay.Address.String())
 	return s, nil
 }
 

@@ -13,7 +13,7 @@ import (
 // statement is a query as DuckDB gets it. DuckDB's function query() accepts neither EXPLAIN nor parameters. So EXPLAIN
 // goes before the call, and each parameter becomes a variable, which DuckDB treats like a constant.
 type statement struct {
-	text    string // as the caller wrote it
+	text    string // as the caller wrote it; "" for a translation
 	script  sqltext.Script
 	sql     string // what is checked and run
 	explain string // "", "EXPLAIN" or "EXPLAIN ANALYZE"
@@ -25,7 +25,8 @@ type statement struct {
 func newStatement(q Query) (*statement, error) {
 	s := &statement{text: q.Text, edited: sqltext.Edited{Text: q.Text}, variables: map[string]string{}}
 	if q.Translation != nil {
-		s.edited = q.Translation.SQL
+		s.text = ""
+		s.edited.Text = q.Translation.SQL
 	}
 	s.script = sqltext.Read(s.edited.Text)
 
@@ -93,7 +94,7 @@ func (s *statement) source() string { return "query(" + sqltext.Data(s.sql) + ")
 // positionOf returns the place of an error in the caller's text, or nil.
 func (s *statement) positionOf(thrown *exception) *result.Position {
 	offset, ok := thrown.offsetIn(s.sql)
-	if !ok {
+	if !ok || s.text == "" {
 		return nil
 	}
 	return s.position(s.edited.Origin(offset))

@@ -1,129 +1,148 @@
 package engine
 
 import (
-	"cmp"
+	"context"
 	"errors"
-	"maps"
+	"net/http"
+	"net/url"
 	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/query/backfill"
+	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
-// The schemas of a translated query. It can also use the names of the catalog's namespaces.
-const (
-	LiveSchema   = "public"
-	CopiedSchema = "copied"
-)
+// MaxTranslationBytes bounds the SQL of a translation, which is many times longer than its source.
+const MaxTranslationBytes = 8 << 20
 
 // Translation is a query of another database in DuckDB's SQL. It is as little trusted as any query, and passes the same
-// guards. Only Setup, Schema and the names of variables must not come from a user.
+// guards. Only the names of its variables must not come from a user.
 type Translation struct {
-	// Setup is one line of statements that make a new process behave like that database. Queries with different setups
-	// never share a process.
-	Setup string
-	// SQL has been edited from Query.Text, and reads its parameters with Variable.
-	SQL       sqltext.Edited
-	Schema    string            // of the tables that are named without one
+	SQL       string
 	TimeZone  string            // a name from the IANA's list
-	Variables map[string]string // texts that Setup's views and macros read
+	Variables map[string]string // texts that SQL reads with Variable
 
-	// Parameters returns the parameters' values by their names. It is called for each attempt, and may be nil. If it
-	// fails, so does the query, with that error as the Cause.
-	Parameters func(Binder) (map[string]Value, error)
-	// ParameterBytes is the size of those values, which counts while the query waits.
-	ParameterBytes int
+	// Tables are those that SQL was written for. If one has other columns by now, the query fails with ErrTableChanged.
+	Tables []*Table
 }
 
-// Binder checks and binds a variant of the query, on the same tables, without running it. It returns DuckDB's message if
-// the variant is wrong, and otherwise "".
-type Binder func(sql string) (message string, err error)
+// ErrTableChanged is the Cause of a failure that a new translation cures.
+var ErrTableChanged = errors.New("the columns of a table have changed since the query was read: run it again")
 
-func (q *Query) dialectSetup() string {
-	if q.Translation == nil {
-		return ""
+// Table is a live or a copied table, as a query would see it.
+type Table struct {
+	Namespace, Name string // as they were asked for
+	Columns         []iceberg.NestedField
+	Stored          *catalogrelay.Table
+}
+
+// SQL returns the table's name in a query.
+func (t *Table) SQL() string {
+	return sqltext.Identifier(t.Namespace) + "." + sqltext.Identifier(t.Name)
+}
+
+// LoadTable reads a table's columns with the rights of the caller in ctx, without DuckDB. Its errors are of the type
+// *Error, and have MissingTable if the caller sees no such table.
+func (e *Engine) LoadTable(ctx context.Context, name string, isLive bool) (*Table, error) {
+	t := &Table{Namespace: e.settings.Namespace, Name: name}
+	if isLive {
+		t.Namespace += endpoint.LiveSuffix
 	}
-	return q.Translation.Setup
-}
-
-// schema returns that of the tables that the query names without one.
-func (q *Query) schema(namespace string) string {
-	if q.Translation == nil {
-		return namespace + endpoint.LiveSuffix
+	missing := &Error{Kind: Invalid, Message: "there is no such table", MissingTable: name}
+	if strings.ContainsAny(name, pathCharacters) || strings.Trim(name, ".") == "" {
+		return nil, missing
 	}
-	return q.Translation.Schema
+
+	path := "/v1/namespaces/" + url.PathEscape(t.Namespace) + "/tables/" + url.PathEscape(name)
+	request, err := http.NewRequestWithContext(endpoint.WithQuery(ctx), http.MethodGet, "http://localhost"+path, nil)
+	if err != nil {
+		return nil, missing
+	}
+	response := &heldResponse{header: http.Header{}, status: http.StatusOK}
+	e.settings.Catalog.ServeHTTP(response, request)
+
+	switch {
+	case ctx.Err() != nil:
+		return nil, errorOfEnd(ctx)
+	case response.status == http.StatusNotFound:
+		return nil, missing
+	case response.status != http.StatusOK:
+		return nil, failure(kindOfStatus(response.status), "%s", catalogrelay.ErrorMessage(response.Bytes()))
+	}
+
+	t.Stored, t.Columns, err = shownColumns(response.Bytes())
+	if err != nil {
+		return nil, failure(Failed, "%v", err)
+	}
+	return t, nil
 }
 
-// schemas returns all that the query may name, beginning with schema.
-func (q *Query) schemas(namespace string) []string {
-	others := slices.Sorted(maps.Keys(q.aliases(namespace)))
-	return slices.Concat([]string{q.schema(namespace)}, others, []string{namespace + endpoint.LiveSuffix, namespace})
+// shownColumns takes the catalog's response to the loading of a table.
+func shownColumns(response []byte) (*catalogrelay.Table, []iceberg.NestedField, error) {
+	stored, err := catalogrelay.ParseTable(response)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	awaiting, err := backfill.Parse(response)
+	if awaiting != nil {
+		return stored, awaiting.Fields(), nil
+	}
+	return stored, stored.Schema.Fields(), err
 }
 
-// aliases returns the value for visit.aliases.
-func (q *Query) aliases(namespace string) map[string]string {
-	if q.Translation == nil {
+// checkColumns refuses a loaded table that differs from the one that the translation was written for.
+func (v *visit) checkColumns(urlPath string, response *heldResponse) error {
+	name, _ := catalogrelay.TableOf(urlPath)
+	index := slices.IndexFunc(v.translated, func(t *Table) bool {
+		return strings.EqualFold(t.Name, name) && strings.EqualFold(t.Namespace, catalogrelay.NamespaceOf(urlPath))
+	})
+	if index < 0 || response.status != http.StatusOK {
 		return nil
 	}
-	return map[string]string{LiveSchema: namespace + endpoint.LiveSuffix, CopiedSchema: namespace}
+
+	_, columns, err := shownColumns(response.Bytes())
+	isSame := func(a, b iceberg.NestedField) bool {
+		return a.Name == b.Name && a.Doc == b.Doc && a.Type.Equals(b.Type)
+	}
+	if err == nil && !slices.EqualFunc(columns, v.translated[index].Columns, isSame) {
+		return &Error{Kind: Unavailable, Message: ErrTableChanged.Error(), Cause: ErrTableChanged}
+	}
+	return err
 }
 
 // bytes returns about how much memory the query takes before it runs.
 func (q *Query) bytes() int {
-	if q.Translation == nil {
-		return len(q.Text) + len(q.Parameters)
-	}
-
-	bytes := len(q.Text) + q.Translation.ParameterBytes
-	for _, value := range q.Translation.Variables {
-		bytes += len(value)
+	bytes := len(q.Text) + len(q.Parameters)
+	if q.Translation != nil {
+		bytes += len(q.Translation.SQL)
+		for _, value := range q.Translation.Variables {
+			bytes += len(value)
+		}
 	}
 	return bytes
 }
 
-// describing returns a table function with the columns of a checked query. Describing a call of query() instead would
-// give columns of the same name a number.
-func describing(sql string) string { return "query(" + sqltext.Data("DESCRIBE "+sql) + ")" }
+// defaultTimeZone is that of a new session, and of every query in DuckDB's own SQL.
+const defaultTimeZone = "UTC"
 
-// applyTranslation sets the time zone, and then the parameters, whose values may depend on it.
-func (x *execution) applyTranslation(t *Translation) error {
-	if _, err := x.session.exchange("SET TimeZone = "+sqltext.Data(t.TimeZone)+";", maxAnswerBytes); err != nil {
-		return err
+// setTimeZone gives the session that of a query.
+func (s *session) setTimeZone(q *Query) error {
+	zone := defaultTimeZone
+	if q.Translation != nil {
+		zone = q.Translation.TimeZone
 	}
-	if t.Parameters == nil {
+	if zone == s.timeZone {
 		return nil
 	}
 
-	values, err := t.Parameters(x.bind)
-	switch {
-	case err != nil && !x.session.isRunning(): // Binder has failed.
-		return err
-	case err != nil:
-		return &Error{Kind: Invalid, Message: err.Error(), Cause: err}
-	}
-
-	expressions := map[string]string{}
-	for name, value := range values {
-		expressions[name] = cmp.Or(value.expression, "NULL")
-	}
-	return x.setVariables(expressions)
-}
-
-// bind implements Binder.
-func (x *execution) bind(sql string) (message string, err error) {
-	prefixBytes, _ := sqltext.Read(sql).ExplainPrefix()
-	sql = sql[prefixBytes:]
-	_, err = checkQuery(x.session.shell, sql)
+	_, err := s.exchange("SET TimeZone = "+sqltext.Data(zone)+";", maxAnswerBytes)
 	if err == nil {
-		_, err = x.session.exchange("FROM "+describing(sql)+" LIMIT 0;", maxAnswerBytes)
+		s.timeZone = zone
 	}
-
-	thrown, isException := errors.AsType[*exception](err)
-	switch {
-	case !isException:
-		return "", err
-	case thrown.Type == "Binder", thrown.Type == parserError:
-		return thrown.Message, nil
-	}
-	return thrown.Message, x.session.do("begin again", "ROLLBACK; BEGIN;") // Other errors abort the transaction.
+	return err
 }

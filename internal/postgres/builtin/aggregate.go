@@ -1,0 +1,301 @@
+package builtin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+)
+
+func init() {
+	register(aggregates)
+	register(windowFunctions)
+}
+
+// Clauses are the parts of an aggregate's or a window function's call besides its arguments, in DuckDB's SQL.
+type Clauses struct {
+	IsDistinct bool
+	OrderBy    string // the list after ORDER BY, or ""
+	Direction  string // of that list's first item, such as DESC NULLS FIRST, or ""
+	Filter     string // a condition, or ""
+	Over       string // what stands in the parentheses after OVER, if IsWindow
+	IsWindow   bool
+}
+
+// aggregateMark stands in the SQL of every aggregate, so that Expand can tell that it has one.
+const aggregateMark = "system.main."
+
+// Aggregate returns a call of one of DuckDB's aggregates or window functions, with this call's clauses. Its arguments are
+// templates.
+func (c *Call) Aggregate(name string, templates ...string) string {
+	args := make([]string, len(templates))
+	for i, template := range templates {
+		args[i] = c.Expand(template)
+	}
+	if !c.Clauses.IsDistinct {
+		return c.Clauses.call(name, args...)
+	}
+
+	if slices.ContainsFunc(c.Args[1:], func(v Value) bool { return v.Constant == nil && !v.IsNull }) {
+		c.keep(Value{}, Unsupported("DISTINCT over several arguments"))
+	}
+	values := Each(c.distinctValues(), func(value string) string {
+		return Expand(templates[0], append([]string{value}, sqlOf(c.Args[1:])...)...)
+	})
+	if name == "list" {
+		return values
+	}
+	return "list_aggregate(" + strings.Join(slices.Concat([]string{values, Quote(name)}, args[1:]), ", ") + ")"
+}
+
+func (c Clauses) call(name string, args ...string) string {
+	list := strings.Join(args, ", ")
+	if c.IsDistinct {
+		list = "DISTINCT " + list
+	}
+	if c.OrderBy != "" {
+		list += " ORDER BY " + c.OrderBy
+	}
+
+	sql := name + "(" + list + ")"
+	if c.Filter != "" {
+		sql += " FILTER (WHERE " + c.Filter + ")"
+	}
+	if c.IsWindow {
+		return "(" + sql + " OVER (" + c.Over + "))"
+	}
+	return "(" + aggregateMark + sql + ")"
+}
+
+// unordered returns the clauses for an aggregate whose result does not depend on its rows' order.
+func (c Clauses) unordered() Clauses {
+	c.OrderBy = ""
+	return c
+}
+
+// distinctValues lists the first argument's distinct values. They are sorted, since PostgreSQL finds them by sorting.
+func (c *Call) distinctValues() string {
+	subject := c.Args[0]
+	values := c.Clauses.unordered().call("list", subject.SQL)
+	direction, nulls, _ := strings.Cut(cmp.Or(c.Clauses.Direction, "ASC NULLS LAST"), " ")
+	if !HasKey(subject.Type) {
+		return fmt.Sprintf("list_sort(%s, '%s', '%s')", values, direction, nulls)
+	}
+
+	return Let(func(list ...string) string {
+		keys := Each(list[0], func(value string) string { return c.key(Value{SQL: value, Type: subject.Type}) })
+		return Let(func(k ...string) string {
+			return Let(func(order ...string) string {
+				return Expand(`list_select($1, list_filter($3, lambda position, i: i = 1 OR $2[position] IS DISTINCT FROM $2[$3[i - 1]]))`,
+					list[0], k[0], order[0])
+			}, fmt.Sprintf("list_grade_up(%s, '%s', '%s')", k[0], direction, nulls))
+		}, keys)
+	}, values)
+}
+
+// aggregate returns the emitter for one of DuckDB's aggregates with the same arguments.
+func aggregate(name string) Emitter {
+	return func(c *Call) (string, error) {
+		templates := make([]string, len(c.Args))
+		for i := range templates {
+			templates[i] = fmt.Sprint("$", i+1)
+		}
+		return c.toResult(c.Aggregate(name, templates...)), nil
+	}
+}
+
+func aggregates() []Entry {
+	const ordered = "int2 int4 int8 oid float4 float8 numeric text bpchar date time timestamp timestamptz interval anyarray"
+	return slices.Concat(
+		[]Entry{
+			{"aggregate count() int8", func(c *Call) (string, error) { return c.Aggregate("count_star"), nil }},
+			{"aggregate count(any) int8", count},
+			{"aggregate sum(int2) int8", aggregate("sum")},
+			{"aggregate sum(int4) int8", aggregate("sum")},
+			{"aggregate sum(int8) numeric(38,0)", aggregate("sum")},
+			{"aggregate sum(float4) float4", aggregate("sum")},
+			{"aggregate sum(float8) float8", aggregate("sum")},
+			{"aggregate sum(numeric) numeric", func(c *Call) (string, error) { return c.Return(c.sum()) }},
+			{"aggregate sum(interval) interval", func(c *Call) (string, error) { return c.Return(c.sum()) }},
+			{"aggregate avg(interval) interval", average},
+
+			{"aggregate bool_and(bool) bool", aggregate("bool_and")},
+			{"aggregate every(bool) bool", aggregate("bool_and")},
+			{"aggregate bool_or(bool) bool", aggregate("bool_or")},
+			{"aggregate array_agg(anyelement) anyarray", func(c *Call) (string, error) { return c.Aggregate("list", "$1"), nil }},
+			{"aggregate string_agg(text, text) text", joinTexts},
+
+			{"ordered mode(anyelement) anyelement", mode},
+			{"ordered percentile_disc(float8, anyelement) anyelement", percentile(false)},
+			{"ordered percentile_disc(float8[], anyelement) anyarray", percentile(false)},
+		},
+		forEach("float8 interval",
+			Entry{"ordered percentile_cont(float8, T) T", percentile(true)},
+			Entry{"ordered percentile_cont(float8[], T) T[]", percentile(true)},
+		),
+		forEach("int2 int4 int8 numeric", Entry{"aggregate avg(T) numeric", average}),
+		forEach("float4 float8", Entry{"aggregate avg(T) float8", aggregate("avg")}),
+		forEach("int2 int4 int8",
+			Entry{"aggregate bit_and(T) T", aggregate("bit_and")},
+			Entry{"aggregate bit_or(T) T", aggregate("bit_or")},
+			Entry{"aggregate bit_xor(T) T", aggregate("bit_xor")},
+		),
+		forEach(ordered, Entry{"aggregate min(T) T", extreme("min")}, Entry{"aggregate max(T) T", extreme("max")}),
+	)
+}
+
+func count(c *Call) (string, error) {
+	if c.Clauses.IsDistinct {
+		return c.Clauses.unordered().call("count", c.key(c.Args[0].magnitude())), nil
+	}
+	return c.Clauses.unordered().call("count", Presence(c.Args[0])), nil
+}
+
+func extreme(name string) Emitter {
+	return func(c *Call) (string, error) {
+		v := c.Args[0]
+		c.Result = v.Type.Unmodified()
+		c.Clauses.IsDistinct = false
+		if HasKey(v.Type) {
+			return c.Clauses.unordered().call("arg_"+name, v.SQL, c.key(v.magnitude())), nil
+		}
+		return c.Clauses.unordered().call(name, v.SQL), nil
+	}
+}
+
+// sum adds up the first argument, which is an integer, a numeric or an interval.
+func (c *Call) sum() Value {
+	c.Clauses = c.Clauses.unordered()
+	v := c.Args[0]
+	if v.Type.Is(types.Interval) {
+		months := c.Aggregate("sum", "12 * date_part('year', $1) + date_part('month', $1)")
+		days := c.Aggregate("sum", "date_part('day', $1)")
+		micros := c.Aggregate("sum", "3600000000 * date_part('hour', $1) + 60000000 * date_part('minute', $1) + date_part('microseconds', $1)")
+		const interval = "to_months(CAST($1 AS INTEGER)) + to_days(CAST($2 AS INTEGER)) + to_microseconds(CAST($3 AS BIGINT))"
+		return Value{SQL: Expand(interval, months, days, micros), Type: types.Interval}
+	}
+
+	if d := decimalOf(v.Type); d.IsFixed {
+		t := types.Fixed(types.MaxDigits, d.Scale)
+		return Value{SQL: "CAST(" + c.Aggregate("sum", "$1") + " AS " + t.DuckDB() + ")", Type: t}
+	}
+	if v.widened != nil && !c.Clauses.IsDistinct {
+		total := "CAST(" + c.Clauses.call("sum", v.widened.decimal.SQL) + " AS VARCHAR)"
+		return Value{SQL: rescale(total, c.Clauses.call("max", v.widened.scale), false), Type: types.Numeric}
+	}
+
+	// The whole parts and the fractions are added apart, so that each has room.
+	const maxScale = 28
+	whole := c.Aggregate("sum", "CAST(split_part($1, '.', 1) AS HUGEINT)")
+	fraction := c.Aggregate("sum", fmt.Sprintf(
+		"CAST(CASE WHEN starts_with($1, '-') THEN '-0.' ELSE '0.' END || split_part($1, '.', 2) || '0' AS DECIMAL(38,%d))", maxScale))
+	total := Let(func(parts ...string) string {
+		sum := addNumbers("+", "CAST("+parts[0]+" AS VARCHAR)", rescale("CAST("+parts[1]+" AS VARCHAR)", parts[2], false), v.Type.Decimal.IsRounded)
+		isLost := fmt.Sprint(parts[2], " > ", maxScale)
+		if v.Type.Decimal.IsRounded { // What is lost lies beyond the 15th digit, unless the sum is tiny.
+			isLost += fmt.Sprintf(" AND %s = 0 AND abs(%s) < 1e-10", parts[0], parts[1])
+		}
+		return Check(isLost, errOverflow.Code, errOverflow.Message, sum)
+	}, whole, fraction, c.Aggregate("max", scaleOf))
+	return Value{SQL: total, Type: v.Type.Unmodified()}
+}
+
+// counted returns the number of rows whose first argument is not NULL.
+func (c *Call) counted() Value {
+	sql, _ := count(c) // It reports through c.
+	return Value{SQL: sql, Type: types.Int8}
+}
+
+func average(c *Call) (string, error) { return c.Return(c.Apply("/", c.sum(), c.counted())) }
+
+func joinTexts(c *Call) (string, error) {
+	if separator := c.Args[1]; separator.Constant != nil && len(*separator.Constant) <= maxQuotedBytes {
+		return c.Aggregate("string_agg", "$1", Quote(*separator.Constant)), nil
+	}
+
+	// Each row has its own separator, which the first one loses.
+	parts := c.Aggregate("list", "CASE WHEN $1 IS NOT NULL THEN [coalesce($2, ''), $1] END")
+	return Expand("CASE WHEN list_count($1) > 0 THEN array_to_string(flatten($1)[2:], '') END", parts), nil
+}
+
+// sortedValues lists those of WITHIN GROUP without NULLs. It is NULL if there are none.
+func (c *Call) sortedValues() string {
+	subject := c.Args[len(c.Args)-1]
+	clauses := c.Clauses
+	clauses.Filter = cmp.Or(clauses.Filter, "true") + " AND " + subject.SQL + " IS NOT NULL"
+	return clauses.call("list", subject.SQL)
+}
+
+// mode takes the first of the longest runs of equal values.
+func mode(c *Call) (string, error) {
+	return Let(func(list ...string) string {
+		return Let(func(keys ...string) string {
+			starts := Expand("list_filter(generate_series(1, len($1) + 1), lambda i: i = 1 OR $1[i] IS DISTINCT FROM $1[i - 1])", keys[0])
+			return Let(func(s ...string) string {
+				return Expand("$1[-list_max(list_transform($2[:-2], lambda start, i: [$2[i + 1] - start, -start]))[2]]", list[0], s[0])
+			}, starts)
+		}, Each(list[0], func(value string) string { return c.key(Value{SQL: value, Type: c.Result}) }))
+	}, c.sortedValues()), nil
+}
+
+func percentile(isContinuous bool) Emitter {
+	return func(c *Call) (string, error) {
+		at := func(list, fraction string) string {
+			value := Expand("$1[greatest(CAST(ceil($2 * len($1)) AS BIGINT), 1)]", list, fraction)
+			if isContinuous {
+				value = c.interpolate(list, Expand("$2 * (len($1) - 1)", list, fraction))
+			}
+			return Check("NOT "+fraction+" BETWEEN 0 AND 1", sqlstate.NumericValueOutOfRange, "a percentile must be between 0 and 1",
+				"CASE WHEN "+fraction+" IS NOT NULL THEN "+value+" END")
+		}
+
+		return Let(func(v ...string) string {
+			if c.Args[0].Type.Element == nil {
+				return at(v[0], v[1])
+			}
+			return "CASE WHEN " + v[0] + " IS NOT NULL THEN " + Each(v[1], func(fraction string) string { return at(v[0], fraction) }) + " END"
+		}, c.sortedValues(), c.Args[0].SQL), nil
+	}
+}
+
+// interpolate returns the value at a position in a list, which counts from 0 and may have a fraction.
+func (c *Call) interpolate(list, position string) string {
+	t := c.Args[1].Type.Unmodified()
+	return Let(func(v ...string) string {
+		low := Value{SQL: v[0], Type: t}
+		step := c.Apply("*", c.Apply("-", Value{SQL: v[1], Type: t}, low), Value{SQL: v[2], Type: types.Float8})
+		return fmt.Sprintf("CASE WHEN %s = 0 THEN %s ELSE %s END", v[2], low.SQL, c.Apply("+", low, step).SQL)
+	},
+		Expand("$1[CAST(floor($2) AS BIGINT) + 1]", list, position),
+		Expand("$1[CAST(ceil($2) AS BIGINT) + 1]", list, position),
+		Expand("$1 - floor($1)", position))
+}
+
+func windowFunctions() (entries []Entry) {
+	for _, name := range []string{"lag", "lead"} {
+		entries = append(entries,
+			Entry{"window " + name + "(anyelement) anyelement", aggregate(name)},
+			Entry{"window " + name + "(anyelement, int4) anyelement", aggregate(name)},
+			Entry{"window " + name + "(anyelement, int4, anyelement) anyelement", aggregate(name)})
+	}
+
+	positive := func(argument string, code sqlstate.Code) string {
+		return Check(argument+" <= 0", code, "the argument of a window function must be greater than zero", argument)
+	}
+	return append(entries, []Entry{
+		{"window row_number() int8", aggregate("row_number")},
+		{"window rank() int8", aggregate("rank")},
+		{"window dense_rank() int8", aggregate("dense_rank")},
+		{"window percent_rank() float8", aggregate("percent_rank")},
+		{"window cume_dist() float8", aggregate("cume_dist")},
+		{"window first_value(anyelement) anyelement", aggregate("first_value")},
+		{"window last_value(anyelement) anyelement", aggregate("last_value")},
+		{"window ntile(int4) int4", func(c *Call) (string, error) { return c.toResult(c.Aggregate("ntile", positive("$1", "22014"))), nil }},
+		{"window nth_value(anyelement, int4) anyelement", func(c *Call) (string, error) {
+			return c.Aggregate("nth_value", "$1", positive("$2", "22016")), nil
+		}},
+	}...)
+}

@@ -1,0 +1,106 @@
+package catalog
+
+import (
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+	"github.com/korvet-io/korvet/internal/postgres/builtin"
+	"github.com/korvet-io/korvet/internal/postgres/compile"
+	"github.com/korvet-io/korvet/internal/postgres/settings"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+	"github.com/korvet-io/korvet/internal/query/sqltype"
+)
+
+// topicTable returns a topic's live or copied table.
+func (r *Reading) topicTable(schema, name string) (*compile.Relation, error) {
+	table, err := r.load(name, schema == settings.LiveSchema)
+	if err != nil {
+		return nil, err
+	}
+
+	typed := typedcolumns.NewSet(table.Stored.Schema, 0, typedcolumns.Limits{}).Columns()
+	record, _ := table.Stored.Schema.FindColumnName(datafile.ValueID)
+	relation := &compile.Relation{Schema: schema, Name: name, SQL: table.SQL()}
+	for _, field := range table.Columns {
+		relation.Columns = append(relation.Columns, compile.RelationColumn{Name: field.Name, Read: func(alias string) (builtin.Value, error) {
+			cell := alias + "." + sqltext.Identifier(field.Name)
+			if t := typeOf(field.Type); !t.Is(types.JSONB) {
+				return builtin.Stored(cell, t), nil
+			}
+
+			nested := &builtin.NestedColumn{Cell: cell, Type: duckDBType(field.Type)}
+			index := slices.IndexFunc(typed, func(c typedcolumns.Column) bool { return c.ID == field.ID })
+			if index >= 0 && typed[index].HoldsJSONMember() && record != "" {
+				nested.Record = alias + "." + sqltext.Identifier(record)
+				nested.Field = typed[index].Field
+				nested.HasSchemas = typed[index].HasSchemas()
+			}
+			return nested.Value(), nil
+		}})
+	}
+	return relation, nil
+}
+
+// load reads a table once for a statement, however often that names it.
+func (r *Reading) load(name string, isLive bool) (*engine.Table, error) {
+	for _, table := range r.Tables {
+		if table.Name == name && (table.Namespace != r.session.Database) == isLive {
+			return table, nil
+		}
+	}
+
+	table, err := r.source.LoadTable(r.ctx, name, isLive)
+	if err == nil {
+		r.Tables = append(r.Tables, table)
+	}
+	return table, err
+}
+
+// primitives has the types for Iceberg's without parameters.
+var primitives = map[string]types.Type{
+	"boolean": types.Bool, "int": types.Int4, "long": types.Int8, "float": types.Float4, "double": types.Float8,
+	"date": types.Date, "time": types.Time, "timestamp": types.Timestamp, "timestamptz": types.Timestamptz,
+	"string": types.Text, "uuid": types.UUID, "binary": types.Bytea,
+}
+
+// typeOf returns a column's type. A list of plain values is an array, and any other nested type is jsonb.
+func typeOf(stored iceberg.Type) types.Type {
+	switch t := stored.(type) {
+	case iceberg.DecimalType:
+		return types.Declared(t.Precision(), t.Scale())
+	case iceberg.FixedType:
+		return types.Bytea
+	case *iceberg.ListType:
+		if _, isNested := t.Element.(iceberg.NestedType); !isNested {
+			return typeOf(t.Element).Array()
+		}
+	}
+
+	if t, ok := primitives[stored.Type()]; ok {
+		return t
+	}
+	return types.JSONB
+}
+
+// duckDBType returns the type that DuckDB reads a column as.
+func duckDBType(stored iceberg.Type) sqltype.Type {
+	nested, isNested := stored.(iceberg.NestedType)
+	if !isNested {
+		return sqltype.Parse(typeOf(stored).DuckDB())
+	}
+
+	t := sqltype.Type{Name: map[string]string{"list": "LIST", "map": "MAP", "struct": "STRUCT"}[stored.Type()]}
+	for _, field := range nested.Fields() {
+		child := duckDBType(field.Type)
+		if t.Name == "STRUCT" {
+			child.Field = field.Name
+		}
+		t.Children = append(t.Children, child)
+	}
+	return t
+}

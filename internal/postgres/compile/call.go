@@ -1,0 +1,173 @@
+package compile
+
+import (
+	"slices"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/korvet-io/korvet/internal/postgres/builtin"
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+)
+
+func (c *compiler) call(s *scope, node *ast.FuncCall) (builtin.Value, error) {
+	name := builtinName(node.Funcname)
+	switch {
+	case node.FuncVariadic:
+		return builtin.Value{}, builtin.Unsupported("VARIADIC")
+	case node.Over != nil:
+		return c.windowCall(s, name, node)
+	case node.AggWithinGroup || c.Has(name, builtin.Aggregate):
+		return c.aggregateCall(s, name, node)
+	}
+
+	nodes, err := positional(name, node.Args)
+	if err != nil {
+		return builtin.Value{}, err
+	}
+	args, err := c.expressions(s, nodes)
+	if err != nil {
+		return builtin.Value{}, err
+	}
+
+	f, err := c.Resolve(name, args)
+	if t, isType := types.ByName(name); err != nil && isType && len(args) == 1 { // such as date(created_at)
+		return c.Cast(args[0], t, builtin.Explicit)
+	}
+	switch {
+	case err != nil:
+		return builtin.Value{}, err
+	case f.Kind == builtin.Window:
+		return builtin.Value{}, wrongCall("window function %s requires an OVER clause", name)
+	case f.Kind == builtin.Ordered:
+		return builtin.Value{}, wrongCall("WITHIN GROUP is required for ordered-set aggregate %s", name)
+	case node.AggStar || node.AggDistinct || node.AggOrder != nil || node.AggFilter != nil:
+		return builtin.Value{}, wrongCall("%s is not an aggregate function", name)
+	}
+
+	v, err := c.Emit(f, args, builtin.Clauses{})
+	if err != nil || f.Kind != builtin.Set {
+		return v, err
+	}
+	return c.setCall(s, v)
+}
+
+func wrongCall(format string, args ...any) error {
+	return sqlstate.New(sqlstate.WrongObjectType, format, args...)
+}
+
+// positional puts the arguments of make_interval in their order. It is the one function that is called with names.
+func positional(function string, args []*ast.Node) ([]*ast.Node, error) {
+	if function != "make_interval" {
+		return args, nil
+	}
+
+	parameters := []string{"years", "months", "weeks", "days", "hours", "mins", "secs"}
+	zero := &ast.Node{Node: &ast.Node_AConst{AConst: &ast.A_Const{Val: &ast.A_Const_Ival{Ival: &ast.Integer{}}, Location: -1}}}
+	ordered := slices.Repeat([]*ast.Node{zero}, max(len(parameters), len(args)))
+	for i, arg := range args {
+		if named := arg.GetNamedArgExpr(); named != nil {
+			i = slices.Index(parameters, named.Name)
+			arg = named.Arg
+		}
+		if i < 0 || ordered[i] != zero {
+			return nil, sqlstate.New(sqlstate.UndefinedFunction, "make_interval takes each of these arguments once: %v", parameters)
+		}
+		ordered[i] = arg
+	}
+	return ordered, nil
+}
+
+// setCall returns a set's elements. As in PostgreSQL, several sets in a select list advance side by side.
+func (c *compiler) setCall(s *scope, set builtin.Value) (builtin.Value, error) {
+	switch {
+	case !s.clause.allowsSets:
+		return set, sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not allowed in %s", s.clause.name)
+	case s.clause.name == "GROUP BY":
+		return c.groupedSet(s, set)
+	}
+	return builtin.Value{SQL: "unnest(" + set.SQL + ")", Type: set.Type}, nil
+}
+
+func (c *compiler) aggregateCall(s *scope, name string, node *ast.FuncCall) (builtin.Value, error) {
+	own, outer := s.reads()
+	v, err := c.aggregate(s.in("the arguments of an aggregate"), name, node, builtin.Clauses{})
+	ownAfter, outerAfter := s.reads()
+	switch {
+	case err != nil:
+		return v, err
+	case ownAfter == own && outerAfter > outer: // PostgreSQL would give it to the outer query.
+		return v, builtin.Unsupported("an aggregate that reads only the columns of an outer query")
+	case s.grouping == nil:
+		return v, sqlstate.New(sqlstate.GroupingError, "aggregate functions are not allowed in %s", s.clause.name)
+	}
+	return s.grouping.compute(v), nil
+}
+
+// reads counts the references so far to the columns of the scope's SELECT, and to those of the surrounding ones.
+func (s *scope) reads() (own, outer int) {
+	for parent := s.parent; parent != nil; parent = parent.parent {
+		outer += parent.level.reads
+	}
+	return s.level.reads, outer
+}
+
+// aggregate compiles the call of an aggregate or a window function, whose arguments have the scope s.
+func (c *compiler) aggregate(s *scope, name string, node *ast.FuncCall, clauses builtin.Clauses) (builtin.Value, error) {
+	args, err := c.expressions(s, node.Args)
+	if err != nil {
+		return builtin.Value{}, err
+	}
+	if node.AggFilter != nil {
+		clauses.Filter, err = c.condition(s, node.AggFilter)
+		if err != nil {
+			return builtin.Value{}, err
+		}
+	}
+
+	order, sorted, err := c.sortKeys(s, node.AggOrder)
+	if err != nil {
+		return builtin.Value{}, err
+	}
+	clauses.OrderBy = order
+	clauses.IsDistinct = node.AggDistinct
+	if node.AggWithinGroup {
+		args = append(args, sorted...)
+	}
+	for i, item := range node.AggOrder {
+		isArgument := func(arg *ast.Node) bool { return s.same(arg, item.GetSortBy().Node) }
+		if node.AggDistinct && !slices.ContainsFunc(node.Args, isArgument) {
+			return builtin.Value{}, sqlstate.New(sqlstate.InvalidColumnReference,
+				"in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list")
+		}
+		if i == 0 {
+			clauses.Direction, _ = directionOf(item.GetSortBy()) // sortKeys has checked it.
+		}
+	}
+
+	f, err := c.Resolve(name, args)
+	if err != nil {
+		return builtin.Value{}, err
+	}
+	if err := checkAggregate(f, node); err != nil {
+		return builtin.Value{}, err
+	}
+	return c.Emit(f, args, clauses)
+}
+
+func checkAggregate(f *builtin.Function, node *ast.FuncCall) error {
+	isWindow := node.Over != nil
+	switch {
+	case f.Kind == builtin.Scalar || f.Kind == builtin.Set:
+		return wrongCall("%s is not a window function nor an aggregate function", f.Name)
+	case f.Kind == builtin.Window && node.AggWithinGroup:
+		return builtin.Unsupported("%s with WITHIN GROUP", f.Name)
+	case node.AggWithinGroup != (f.Kind == builtin.Ordered):
+		return wrongCall("WITHIN GROUP is for ordered-set aggregates, and required for them")
+	case f.Kind == builtin.Aggregate && len(f.Args) == 0 && !node.AggStar:
+		return wrongCall("%s(*) must be used to call a parameterless aggregate function", f.Name)
+	case isWindow && (node.AggDistinct || node.AggOrder != nil || (node.AggFilter != nil && f.Kind == builtin.Window)):
+		return sqlstate.New(sqlstate.FeatureNotSupported, "DISTINCT, ORDER BY and this FILTER are not implemented for window functions")
+	}
+	return nil
+}

@@ -1,0 +1,152 @@
+package compile
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/korvet-io/korvet/internal/postgres/builtin"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+)
+
+// rowSet is the result of a function in FROM.
+type rowSet struct {
+	builtin.Value        // Its SQL is a list of values of its type.
+	function      string // names the table
+	column        string // names a scalar result that the function has a name for, or is ""
+}
+
+// functionTable compiles one or more functions in FROM. The rows of several stand side by side.
+func (c *compiler) functionTable(p place, node *ast.RangeFunction) (*fromItem, error) {
+	s := p.scope.seeing(p.before).in("functions in FROM")
+	var sets []rowSet
+	for _, item := range node.Functions {
+		parts := item.GetList().Items
+		definitions := append(parts[1].GetList().GetItems(), node.Coldeflist...)
+		more, err := c.rowSets(s, parts[0], definitions)
+		if err != nil {
+			return nil, c.at(err, locationOf(parts[0]))
+		}
+		sets = append(sets, more...)
+	}
+
+	alias := c.newAlias()
+	table := &source{name: sets[0].function}
+	for i, set := range sets {
+		value := builtin.Value{SQL: alias + "." + columnAlias(i), Type: set.Type}
+		for j, field := range set.Type.Fields {
+			table.columns = append(table.columns, &column{field.Name, value.Field(j)})
+		}
+		if len(set.Type.Fields) > 0 {
+			continue
+		}
+
+		name := set.function
+		if len(sets) == 1 {
+			name = cmp.Or(node.Alias.GetAliasname(), name)
+			table.isScalar = !node.Ordinality
+		}
+		table.columns = append(table.columns, &column{cmp.Or(set.column, name), value})
+	}
+	if node.Ordinality {
+		table.columns = append(table.columns, &column{"ordinality", builtin.Value{SQL: alias + "." + columnAlias(len(sets)), Type: types.Int8}})
+	}
+	return newItem(p, c.unnest(sets, node.Ordinality), alias, table, node.Alias)
+}
+
+// unnest returns a table with a column for each set, and then one that counts the rows if isNumbered.
+func (c *compiler) unnest(sets []rowSet, isNumbered bool) string {
+	alias := c.newAlias()
+	if len(sets) == 1 && !isNumbered {
+		if sets[0].Rows != "" {
+			return fmt.Sprintf("(SELECT * FROM %s AS %s(%s))", sets[0].Rows, alias, columnAlias(0))
+		}
+		return "(" + selectList([]string{"unnest(" + sets[0].SQL + ")"}) + ")"
+	}
+
+	var lists, columns, lengths []string
+	for i, set := range sets {
+		lists = append(lists, set.SQL)
+		columns = append(columns, fmt.Sprintf("unnest(%s.%s)", alias, columnAlias(i)))
+		lengths = append(lengths, fmt.Sprintf("len(%s.%s)", alias, columnAlias(i)))
+	}
+	if isNumbered {
+		columns = append(columns, "unnest(generate_series(1, greatest("+strings.Join(lengths, ", ")+")))")
+	}
+	return fmt.Sprintf("(%s FROM (%s) AS %s)", selectList(columns), selectList(lists), alias)
+}
+
+// rowSets returns one set, or one for each argument of unnest.
+func (c *compiler) rowSets(s *scope, node *ast.Node, definitions []*ast.Node) (sets []rowSet, _ error) {
+	call := node.GetFuncCall()
+	if call == nil || !c.Has(builtinName(call.Funcname), builtin.Set) {
+		if len(definitions) > 0 {
+			set, err := c.recordSet(s, call, definitions)
+			return []rowSet{set}, err
+		}
+
+		v, err := c.resolved(s, node)
+		return []rowSet{{Value: builtin.Value{SQL: "[" + v.SQL + "]", Type: v.Type}, function: columnName(node)}}, err
+	}
+	if len(definitions) > 0 {
+		return nil, syntaxError(`a column definition list is only allowed for functions returning "record"`)
+	}
+
+	name := builtinName(call.Funcname)
+	args, err := c.expressions(s, call.Args)
+	if err != nil {
+		return nil, err
+	}
+
+	calls := [][]builtin.Value{args}
+	if name == "unnest" && len(args) > 1 {
+		calls = nil
+		for _, arg := range args {
+			calls = append(calls, []builtin.Value{arg})
+		}
+	}
+	for _, args := range calls {
+		f, err := c.Resolve(name, args)
+		if err != nil {
+			return nil, err
+		}
+		v, err := c.Emit(f, args, builtin.Clauses{})
+		if err != nil {
+			return nil, err
+		}
+		sets = append(sets, rowSet{v, columnName(node), f.Column})
+	}
+	return sets, nil
+}
+
+// recordSet compiles jsonb_to_record and its kin, whose columns the query defines.
+func (c *compiler) recordSet(s *scope, call *ast.FuncCall, definitions []*ast.Node) (rowSet, error) {
+	name := builtinName(call.GetFuncname())
+	typeName, shape, _ := strings.Cut(name, "_to_")
+	documentType, isKnown := types.ByName(typeName)
+	if !isKnown || !documentType.Is(types.JSON, types.JSONB) || (shape != "record" && shape != "recordset") || len(call.Args) != 1 {
+		return rowSet{}, builtin.Unsupported("a column definition list for this function")
+	}
+
+	var fields []types.Field
+	for _, definition := range definitions {
+		t, err := typeOf(definition.GetColumnDef().TypeName)
+		if err != nil {
+			return rowSet{}, err
+		}
+		fields = append(fields, types.Field{Name: definition.GetColumnDef().Colname, Type: t})
+	}
+
+	document, err := c.expression(s, call.Args[0])
+	if err != nil {
+		return rowSet{}, err
+	}
+	document, err = c.Cast(document, documentType, builtin.Implicit)
+	if err != nil {
+		return rowSet{}, err
+	}
+	records, err := c.Records(document, shape == "recordset", fields)
+	return rowSet{Value: records, function: name}, err
+}

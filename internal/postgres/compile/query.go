@@ -1,0 +1,157 @@
+package compile
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/korvet-io/korvet/internal/postgres/builtin"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+)
+
+// query is a compiled SELECT, VALUES or set operation. Its SQL names its columns by columnAlias.
+type query struct {
+	sql string
+	// columns have the names and the types. A value's SQL counts only if its type is unknown, since it is then a constant.
+	columns []column
+}
+
+// as returns the query as a part of FROM.
+func (q *query) as(alias string) string { return "(" + q.sql + ") AS " + alias }
+
+// read returns a column of the query, which stands in FROM under an alias.
+func (q *query) read(alias string, index int) builtin.Value {
+	if v := q.columns[index].value; v.Type.Is(types.Unknown) {
+		return v
+	}
+	return builtin.Value{SQL: alias + "." + columnAlias(index), Type: q.columns[index].value.Type}
+}
+
+// readAll returns the columns under an alias.
+func (q *query) readAll(alias string) []*column {
+	columns := make([]*column, len(q.columns))
+	for i := range columns {
+		columns[i] = &column{q.columns[i].name, q.read(alias, i)}
+	}
+	return columns
+}
+
+// subquery compiles a query whose unknown columns are text, as all are but those of a set operation's operands.
+func (c *compiler) subquery(parent *scope, node *ast.Node) (*query, error) {
+	if node.GetSelectStmt() == nil {
+		return nil, errReadOnly
+	}
+	return c.query(parent, node.GetSelectStmt(), false)
+}
+
+func (c *compiler) query(parent *scope, node *ast.SelectStmt, keepsUnknown bool) (q *query, err error) {
+	defer c.ascend()
+	if err := c.descend(); err != nil {
+		return nil, err
+	}
+	if node.IntoClause != nil || node.LockingClause != nil {
+		return nil, errReadOnly
+	}
+
+	s := newScope(parent)
+	with, err := c.with(s, node.WithClause)
+	if err != nil {
+		return nil, err
+	}
+
+	switch {
+	case node.Op != ast.SetOperation_SETOP_NONE:
+		q, err = c.setOperation(s, node)
+	case node.ValuesLists != nil:
+		q, err = c.values(s, node)
+	default:
+		q, err = c.selection(s, node, keepsUnknown)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	if with != "" {
+		q.sql = with + " SELECT * FROM " + q.as(c.newAlias())
+	}
+	return q, nil
+}
+
+func (c *compiler) values(s *scope, node *ast.SelectStmt) (*query, error) {
+	width := len(node.ValuesLists[0].GetList().Items)
+	byColumn := make([][]builtin.Value, width)
+	for _, row := range node.ValuesLists {
+		values, err := c.expressions(s.in("VALUES"), row.GetList().Items)
+		if err != nil {
+			return nil, err
+		}
+		if len(values) != width {
+			return nil, syntaxError("VALUES lists must all be the same length")
+		}
+		for i, v := range values {
+			byColumn[i] = append(byColumn[i], v)
+		}
+	}
+
+	q := &query{}
+	rows := make([][]string, len(node.ValuesLists))
+	var aliases []string
+	for i, values := range byColumn {
+		unified, common, err := c.Unify("VALUES", values...)
+		if err != nil {
+			return nil, err
+		}
+		for row, v := range unified {
+			rows[row] = append(rows[row], v.SQL)
+		}
+		q.columns = append(q.columns, column{fmt.Sprint("column", i+1), builtin.Value{Type: common}})
+		aliases = append(aliases, columnAlias(i))
+	}
+
+	lists := make([]string, len(rows))
+	for i, row := range rows {
+		lists[i] = "(" + strings.Join(row, ", ") + ")"
+	}
+	q.sql = fmt.Sprintf("SELECT * FROM (VALUES %s) AS %s(%s)", strings.Join(lists, ", "), c.newAlias(), strings.Join(aliases, ", "))
+	return c.orderResult(s, q, node)
+}
+
+// orderResult applies the ORDER BY and LIMIT of a query that is no SELECT, and whose columns are all that they see.
+func (c *compiler) orderResult(s *scope, q *query, node *ast.SelectStmt) (*query, error) {
+	if node.SortClause == nil && node.LimitCount == nil && node.LimitOffset == nil {
+		return q, nil
+	}
+
+	alias := c.newAlias()
+	sel := &selection{node: node, from: " FROM " + q.as(alias)}
+	sel.scope = s.seeing(namespace{columns: q.readAll(alias)}).in("ORDER BY")
+	for _, column := range sel.scope.columns {
+		sel.targets = append(sel.targets, target{name: column.name, column: column, owner: sel.scope})
+	}
+	return c.finish(s, sel, false)
+}
+
+// conform returns a query with its columns cast to some types.
+func (c *compiler) conform(q *query, to []types.Type) (*query, error) {
+	alias := c.newAlias()
+	conformed := &query{sql: q.sql}
+	var expressions []string
+	isChanged := false
+	for i, t := range to {
+		given := q.read(alias, i)
+		v, err := c.Conform(given, t)
+		if err != nil {
+			return nil, err
+		}
+
+		isChanged = isChanged || v.SQL != given.SQL || given.Type.Is(types.Unknown)
+		expressions = append(expressions, v.SQL)
+		conformed.columns = append(conformed.columns, column{q.columns[i].name, builtin.Value{Type: t}})
+	}
+
+	if isChanged {
+		conformed.sql = selectList(expressions) + " FROM " + q.as(alias)
+	}
+	return conformed, nil
+}

@@ -1,0 +1,155 @@
+package compile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/korvet-io/korvet/internal/postgres/builtin"
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+)
+
+// commonTable is a query in WITH.
+type commonTable struct {
+	name  string // in DuckDB's SQL
+	query *query
+}
+
+func (s *scope) commonTable(name string) *commonTable {
+	for ; s != nil; s = s.parent {
+		if table := s.commonTables[name]; table != nil {
+			return table
+		}
+	}
+	return nil
+}
+
+// with adds a clause's tables to a scope, and returns its SQL, or "" if there is no clause.
+func (c *compiler) with(s *scope, node *ast.WithClause) (string, error) {
+	if node == nil {
+		return "", nil
+	}
+
+	s.commonTables = map[string]*commonTable{}
+	var definitions []string
+	for _, item := range node.Ctes {
+		definition, err := c.commonTable(s, item.GetCommonTableExpr(), node.Recursive)
+		if err != nil {
+			return "", c.at(err, locationOf(item))
+		}
+		definitions = append(definitions, definition)
+	}
+
+	if node.Recursive {
+		return "WITH RECURSIVE " + strings.Join(definitions, ", "), nil
+	}
+	return "WITH " + strings.Join(definitions, ", "), nil
+}
+
+func (c *compiler) commonTable(s *scope, node *ast.CommonTableExpr, mayRecur bool) (_ string, err error) {
+	switch {
+	case s.commonTables[node.Ctename] != nil:
+		return "", sqlstate.New(sqlstate.DuplicateAlias, "WITH query name %q specified more than once", node.Ctename)
+	case node.SearchClause != nil || node.CycleClause != nil:
+		return "", builtin.Unsupported("SEARCH and CYCLE")
+	}
+
+	table := &commonTable{name: `"#` + c.newAlias() + `"`} // No topic has such a name.
+	if mayRecur && readsTable(node.Ctequery, node.Ctename) {
+		err = c.recursiveTable(s, table, node)
+	} else {
+		table.query, err = c.subquery(s, node.Ctequery)
+		if err == nil {
+			err = table.rename(node)
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	s.commonTables[node.Ctename] = table
+
+	// PostgreSQL computes such a query once, so that all its readers see the same values.
+	materialized := ""
+	if node.Ctematerialized == ast.CTEMaterialize_CTEMaterializeAlways || builtin.IsVolatile(table.query.sql) {
+		materialized = "MATERIALIZED "
+	}
+	return fmt.Sprintf("%s AS %s(%s)", table.name, materialized, table.query.sql), nil
+}
+
+func (t *commonTable) rename(node *ast.CommonTableExpr) error {
+	if len(node.Aliascolnames) > len(t.query.columns) {
+		return sqlstate.New(sqlstate.InvalidColumnReference, "WITH query %q has %d columns available but %d columns specified",
+			node.Ctename, len(t.query.columns), len(node.Aliascolnames))
+	}
+	for i, name := range names(node.Aliascolnames) {
+		t.query.columns[i].name = name
+	}
+	return nil
+}
+
+func readsTable(node *ast.Node, name string) (reads bool) {
+	Walk(node, func(node *ast.Node) bool {
+		table := node.GetRangeVar()
+		reads = reads || (table != nil && table.Schemaname == "" && table.Relname == name)
+		return !reads
+	})
+	return reads
+}
+
+func (c *compiler) recursiveTable(s *scope, table *commonTable, node *ast.CommonTableExpr) error {
+	union := node.Ctequery.GetSelectStmt()
+	switch {
+	case union.GetOp() != ast.SetOperation_SETOP_UNION:
+		return sqlstate.New(sqlstate.InvalidRecursion,
+			"recursive query %q does not have the form non-recursive-term UNION [ALL] recursive-term", node.Ctename)
+	case union.SortClause != nil || union.LimitCount != nil || union.LimitOffset != nil || union.WithClause != nil:
+		return builtin.Unsupported("ORDER BY, LIMIT and WITH directly in a recursive query")
+	}
+
+	first, err := c.query(s, union.Larg, false)
+	if err != nil {
+		return err
+	}
+
+	// Each round may give a numeric another scale.
+	declared := make([]types.Type, len(first.columns))
+	for i, column := range first.columns {
+		declared[i] = builtin.Loosened(column.value.Type)
+		declared[i].Decimal.IsRounded = declared[i].Is(types.Numeric)
+	}
+	table.query, err = c.conform(first, declared)
+	if err != nil {
+		return err
+	}
+	if !union.All && table.query.hasKeys() {
+		return builtin.Unsupported("a recursive UNION without ALL over numeric, character or jsonb")
+	}
+
+	if err := table.rename(node); err != nil {
+		return err
+	}
+	s.commonTables[node.Ctename] = table
+	next, err := c.query(s, union.Rarg, true)
+	if err != nil {
+		return err
+	}
+
+	common, err := c.commonTypes("UNION", table.query, next)
+	if err != nil {
+		return err
+	}
+	if !slices.EqualFunc(common, declared, func(a, b types.Type) bool { return a.Is(b) }) {
+		return sqlstate.New(sqlstate.DatatypeMismatch, "recursive query %q has other types overall than in its non-recursive term", node.Ctename).
+			WithHint("Cast the output of the non-recursive term to the correct type.")
+	}
+	next, err = c.conform(next, declared)
+	if err != nil {
+		return err
+	}
+
+	table.query.sql, err = c.combine(union, table.query, next)
+	return err
+}

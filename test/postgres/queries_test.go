@@ -137,7 +137,7 @@ func givesCodesAndPositions(c client) {
 		"DELETE FROM trips":                         "25006 at 0",
 		"WITH d AS (DELETE FROM trips) SELECT 1":    "25006 at 0",
 		"SELECT * INTO other FROM trips":            "25006 at 0",
-		"COPY (SELECT 1 FROM trips) TO STDOUT":      "0A000 at 0",
+		"COPY (SELECT 1 FROM trips) TO 'file'":      "0A000 at 0",
 		"SELECT count(*) / 0 FROM trips":            "22012 at 0",
 		"SELECT (SELECT id FROM trips) FROM trips ": "21000 at 0",
 	} {

@@ -95,7 +95,7 @@ func (r *Rules) withFields(fields, added []datafile.Column) []datafile.Column {
 	for _, last := range []bool{false, true} {
 		for i := range added {
 			f := &added[i]
-			member := memberNames(f)[0]
+			member := MemberNames(f)[0]
 			if isRespelled := r.Name(nil, member) != member; isRespelled != last {
 				continue
 			}

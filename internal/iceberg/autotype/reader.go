@@ -53,7 +53,7 @@ type Plan struct {
 // NewPlan prepares a column, which must not be modified afterwards. declared returns the conversion of a field that has a
 // DeclaredType.
 func NewPlan(c *datafile.Column, declared func(*datafile.Column) Conversion) *Plan {
-	p := &Plan{column: c, leaves: c.Leaves(), member: memberNames(c)[0]}
+	p := &Plan{column: c, leaves: c.Leaves(), member: MemberNames(c)[0]}
 	for i := range c.Fields {
 		p.fields = append(p.fields, *NewPlan(&c.Fields[i], declared))
 	}
@@ -81,8 +81,8 @@ func hasOwnRule(c *datafile.Column) bool {
 	return true
 }
 
-// memberNames returns the names under which objects have a struct's field.
-func memberNames(c *datafile.Column) []string {
+// MemberNames returns the names under which objects have a struct's field.
+func MemberNames(c *datafile.Column) []string {
 	if c.Aliases != nil {
 		return c.Aliases
 	}
@@ -95,7 +95,7 @@ func Fold(name string) string { return strings.ToLower(name) }
 func indexFields(fields []datafile.Column) (exact, folded map[string]int) {
 	exact, folded = map[string]int{}, map[string]int{}
 	for i := len(fields) - 1; i >= 0; i-- {
-		for _, name := range memberNames(&fields[i]) {
+		for _, name := range MemberNames(&fields[i]) {
 			exact[name] = i
 			folded[Fold(name)] = i
 		}
@@ -108,6 +108,9 @@ type Reader struct {
 	Arena *decode.Arena
 	// Remarks are those of the last Read. Beyond MaxRemarks, it keeps only one for each problem and field.
 	Remarks []Remark
+	// Altered collects the ids of the structs that have taken a member under another name than it has, and of the fields
+	// whose cell would not print as its value is written, such as 20 for "20". The caller empties it.
+	Altered []int
 
 	json      []byte
 	hasLoss   bool
@@ -174,6 +177,12 @@ func (r *Reader) add(remark Remark) {
 	isAlike := func(other Remark) bool { return other.Problem == remark.Problem && other.Field == remark.Field }
 	if len(r.Remarks) < MaxRemarks || !slices.ContainsFunc(r.Remarks[MaxRemarks:], isAlike) {
 		r.Remarks = append(r.Remarks, remark)
+	}
+}
+
+func (r *Reader) noteAltered(p *Plan) {
+	if !slices.Contains(r.Altered, p.column.ID) {
+		r.Altered = append(r.Altered, p.column.ID)
 	}
 }
 
@@ -272,6 +281,7 @@ func (r *Reader) putScalar(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) 
 	c := p.column
 	if c.Kind != datafile.String && !v.invalid {
 		if spelled, ok := v.unquoted(); ok && spelled.family == familyOf(c.Kind) {
+			r.noteAltered(p)
 			r.putRelated(p, &spelled, raw, cell)
 			return
 		}
@@ -313,6 +323,7 @@ func (r *Reader) putRelated(p *Plan, v *scalar, raw []byte, cell *datafile.Cell)
 	if v.isLong && n&needsDouble != 0 && p.column.Kind == datafile.Long {
 		// Files of version 0.8.0 have this cell, so it stays until the column is replaced.
 		*cell = datafile.Cell{Valid: true, Int: v.int}
+		r.noteAltered(p)
 		r.remark(Widens, p, raw)
 		return
 	}
@@ -385,6 +396,7 @@ func (r *Reader) putRespelled(p *Plan, m member, items []datafile.Cell) {
 	case !known || items[i].Valid || items[i].Lost:
 		r.add(Remark{Problem: Outgrown, Field: p.column.ID, JSON: raw, Path: Path{{Name: m.name}}})
 	default:
+		r.noteAltered(p)
 		r.readNested(&p.fields[i], Step{Name: m.name}, m.at, &items[i])
 	}
 }

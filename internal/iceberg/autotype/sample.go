@@ -250,7 +250,7 @@ func shapeOf(c *datafile.Column) *Shape {
 		}
 	case datafile.Struct:
 		for i := range c.Fields {
-			s.member(memberNames(&c.Fields[i])[0]).Merge(shapeOf(&c.Fields[i]))
+			s.member(MemberNames(&c.Fields[i])[0]).Merge(shapeOf(&c.Fields[i]))
 		}
 	}
 	return s

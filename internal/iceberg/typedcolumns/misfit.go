@@ -68,6 +68,19 @@ type Misfits struct {
 	Spelled []autotype.Spellings
 	// LastField is the highest id in the columns of the records that have leftovers or placeholders.
 	LastField int
+
+	// Altered has the ids from autotype.Reader.Altered. It is incomplete if IsUnchecked, which means that some of the records
+	// were read by an engine or an earlier version.
+	Altered     map[int]bool
+	IsUnchecked bool
+}
+
+// MarkAltered adds an id to Altered.
+func (m *Misfits) MarkAltered(id int) {
+	if m.Altered == nil {
+		m.Altered = map[int]bool{}
+	}
+	m.Altered[id] = true
 }
 
 // Count adds n values of one kind.
@@ -92,7 +105,11 @@ func (m *Misfits) Add(other *Misfits) {
 	for id, spellings := range other.Spelled {
 		m.CountSpelled(id, spellings)
 	}
+	for id := range other.Altered {
+		m.MarkAltered(id)
+	}
 	m.LastField = max(m.LastField, other.LastField)
+	m.IsUnchecked = m.IsUnchecked || other.IsUnchecked
 }
 
 // Kinds lists the kinds that were counted, the most serious first.

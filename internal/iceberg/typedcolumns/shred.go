@@ -185,6 +185,7 @@ func (s *Shredder) begin(size int) {
 	s.unfit = 0
 	s.reasons = [sources]Reason{}
 	s.forgetMisfits(0)
+	s.auto.reader.Altered = s.auto.reader.Altered[:0]
 	s.keyForm = 0
 	s.leftovers.found = false
 	s.leftovers.paths = s.leftovers.paths[:0]

@@ -122,6 +122,9 @@ func (s *Shredder) Count(t *Tally) {
 			t.Misfits.LastField = max(s.lastID, datafile.HeaderValueID)
 		}
 	}
+	for _, id := range s.auto.reader.Altered {
+		t.Misfits.MarkAltered(id)
+	}
 	s.countHeld(&t.Misfits)
 }
 

@@ -133,6 +133,10 @@ func (e *Env) convert(v Value, to types.Type) (Value, error) {
 		}
 	}
 
+	if original, ok := v.originalFor(to); ok {
+		return e.convert(original, to)
+	}
+
 	entry, hasEntry := casts()[[2]uint32{v.Type.OID, to.OID}]
 	switch {
 	case v.Constant != nil && keepsText(v.Type, to):

@@ -99,20 +99,26 @@ var (
 
 // fromFloat returns the first significant digits of a DOUBLE, without zeros at the end of its fraction.
 func fromFloat(float string, digits int) string {
-	printed := Expand(Check(`NOT isfinite($1)`, sqlstate.FeatureNotSupported, errNotFinite.Message,
-		fmt.Sprintf(`printf('%%.%de', $1)`, digits-1)), float)
+	return fromPrinted(float, fmt.Sprintf(`printf('%%.%de', $1)`, digits-1))
+}
+
+// fromPrinted takes a template that prints a DOUBLE with an exponent.
+func fromPrinted(float, printing string) string {
+	printed := Expand(Check(`NOT isfinite($1)`, sqlstate.FeatureNotSupported, errNotFinite.Message, printing), float)
 	return trimScale(Let(func(v ...string) string {
-		return placePoint(Expand(`replace(split_part($1, 'e', 1), '.', '')`, v[0]),
-			Expand(fmt.Sprintf(`%d - CAST(split_part($1, 'e', 2) AS INTEGER)`, digits-1), v[0]))
+		mantissa := "split_part(" + v[0] + ", 'e', 1)"
+		return placePoint(Expand(digitsOf, mantissa), Expand(scaleOf+` - CAST(split_part($2, 'e', 2) AS INTEGER)`, mantissa, v[0]))
 	}, printed))
 }
 
 // exactDigits is the number of digits that a DOUBLE always keeps.
 const exactDigits = 15
 
-// approximate gives a DOUBLE the scale of PostgreSQL's result.
+// approximate gives a DOUBLE the scale of PostgreSQL's result. It keeps all digits, unless those after the 15th are only
+// the error of rounding, as in 1.2100000000000002 for 1.1 squared.
 func approximate(float, scale string) string {
-	return rescale(fromFloat(float, exactDigits), scale, true)
+	const printing = `printf(CASE WHEN abs(CAST(printf('%.14e', $1) AS DOUBLE) - $1) <= abs($1) * 3e-16 THEN '%.14e' ELSE '%.16e' END, $1)`
+	return rescale(fromPrinted(float, printing), scale, true)
 }
 
 // orApproximate uses doubles for rounded operands whose exact result would not fit.

@@ -19,6 +19,9 @@ type document struct {
 	column *NestedColumn
 	steps  []string
 
+	// original is set only for the text that ->> has returned. It is a column's field that a cast of the text would give too.
+	original *Value
+
 	// The value has been built from parts, if kind is '{' or '['.
 	kind  byte
 	keys  []string
@@ -37,6 +40,9 @@ type NestedColumn struct {
 	Field  string // of that value
 	// HasSchemas means that some records have a schema, and may be no JSON, or have an envelope.
 	HasSchemas bool
+	// Verbatim returns the struct's field at some keys, if it is known to hold just what the records' JSON has there. It is
+	// set if Record is.
+	Verbatim func(keys []string) (_ Value, ok bool)
 }
 
 // Value returns the column as jsonb.
@@ -162,6 +168,40 @@ func (n *NestedColumn) parentOf(steps []string) string {
 	return cell
 }
 
+// field returns the field of a column's cell that has the same text, number or boolean as a jsonb, if there is one. It is
+// NULL also where the jsonb is null.
+func (v Value) field() (_ Value, ok bool) {
+	d := v.document
+	if d == nil || d.column == nil || slices.ContainsFunc(d.steps, func(step string) bool { return step[:1] == indexStep }) {
+		return Value{}, false
+	}
+
+	if d.column.Record == "" {
+		cell, t, rest := d.column.descend(d.steps)
+		plain, isPlain := map[string]types.Type{
+			"VARCHAR": types.Text, "INTEGER": types.Int4, "BIGINT": types.Int8, "BOOLEAN": types.Bool, "DOUBLE": types.Float8,
+		}[t.Name]
+		return Value{SQL: cell, Type: plain}, isPlain && len(rest) == 0
+	}
+
+	keys := make([]string, len(d.steps))
+	for i, step := range d.steps {
+		keys[i] = step[1:]
+	}
+	return d.column.Verbatim(keys)
+}
+
+// originalFor returns the field that a text was read from, if a cast of that gives the same as a cast of the text.
+func (v Value) originalFor(to types.Type) (_ Value, ok bool) {
+	if v.document == nil || v.document.original == nil {
+		return Value{}, false
+	}
+
+	original := *v.document.original
+	widens := original.Type.Is(types.Int4, types.Int8) && to.Is(types.Int2, types.Int4, types.Int8, types.Numeric, types.Float8)
+	return original, widens || original.Type.Is(to)
+}
+
 // isScalar reports whether a json or a jsonb is known to be no array and no object.
 func (v Value) isScalar() bool {
 	if v.Constant != nil {
@@ -169,6 +209,9 @@ func (v Value) isScalar() bool {
 	}
 	if v.document == nil || v.document.column == nil {
 		return false
+	}
+	if _, hasField := v.field(); hasField {
+		return true
 	}
 
 	// A field of mixed kinds is text.

@@ -208,6 +208,14 @@ func asText(find Emitter) Emitter {
 		found := Value{SQL: sql, Type: c.Result, document: c.document}
 		c.Result = types.Text
 		c.document = nil
+
+		field, hasField := found.field()
+		if hasField {
+			c.document = &document{original: &field}
+		}
+		if hasField && !field.Type.Is(types.Float8) { // A double has forgotten its digits.
+			return c.As(field, types.Text).SQL, err
+		}
 		return jsonText(found), err
 	}
 }

@@ -1,11 +1,14 @@
 package catalog
 
 import (
+	"encoding/json"
 	"slices"
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/compile"
@@ -39,11 +42,31 @@ func (r *Reading) topicTable(schema, name string) (*compile.Relation, error) {
 				nested.Record = alias + "." + sqltext.Identifier(record)
 				nested.Field = typed[index].Field
 				nested.HasSchemas = typed[index].HasSchemas()
+				nested.Verbatim = func(keys []string) (builtin.Value, bool) {
+					return verbatimField(table, &typed[index].Column, cell, keys)
+				}
 			}
 			return nested.Value(), nil
 		}})
 	}
 	return relation, nil
+}
+
+// verbatimField implements builtin.NestedColumn.Verbatim.
+func verbatimField(table *engine.Table, field *datafile.Column, cell string, keys []string) (_ builtin.Value, ok bool) {
+	for _, key := range keys {
+		index := slices.IndexFunc(field.Fields, func(f datafile.Column) bool { return slices.Contains(autotype.MemberNames(&f), key) })
+		if index < 0 {
+			return builtin.Value{}, false
+		}
+		field = &field.Fields[index]
+		cell = "struct_extract(" + cell + ", " + builtin.Quote(field.Name) + ")"
+	}
+
+	var verbatim []int
+	_ = json.Unmarshal([]byte(table.Stored.Properties[notices.VerbatimProperty]), &verbatim) // A table may lack the property.
+	stored, _ := table.Stored.Schema.FindTypeByID(field.ID)
+	return builtin.Value{SQL: cell, Type: typeOf(stored)}, slices.Contains(verbatim, field.ID)
 }
 
 // load reads a table once for a statement, however often that names it.

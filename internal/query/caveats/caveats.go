@@ -46,18 +46,24 @@ type Request struct {
 	Skipped func(error)
 }
 
-// Warnings returns the warnings about a table. They include every notice that refuses queries, unless it fails.
-func (f *Finder) Warnings(ctx context.Context, r Request) ([]notices.Notice, error) {
+// Findings are what a query must know of a table.
+type Findings struct {
+	Warnings []notices.Notice // with every notice that refuses queries
+	Verbatim []int            // see notices.Table.Verbatim
+}
+
+// Find examines a table.
+func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 	view := r.View
 	if view == nil {
 		view = overlay.Unchanged(r.State)
 	}
 	if len(view.Columns) == 0 {
-		return nil, nil
+		return Findings{}, nil
 	}
 	files, err := r.Table.Files(ctx, r.State)
 	if err != nil {
-		return nil, err
+		return Findings{}, err
 	}
 
 	facts := view.Facts
@@ -67,5 +73,5 @@ func (f *Finder) Warnings(ctx context.Context, r Request) ([]notices.Notice, err
 	shown := newTable(r.Table, files, view)
 	shown.facts = *facts
 	shown.facts.Accepted = r.Accepted
-	return f.withExample(ctx, r, shown, shown.facts.Warnings()), nil
+	return Findings{f.withExample(ctx, r, shown, shown.facts.Warnings()), shown.facts.Verbatim()}, nil
 }

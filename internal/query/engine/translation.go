@@ -11,6 +11,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/query/backfill"
 	"github.com/korvet-io/korvet/internal/query/catalogrelay"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -105,14 +106,20 @@ func (v *visit) checkColumns(urlPath string, response *heldResponse) error {
 		return nil
 	}
 
-	_, columns, err := shownColumns(response.Bytes())
+	stored, columns, err := shownColumns(response.Bytes())
+	if err != nil {
+		return err
+	}
+
+	was := v.translated[index]
 	isSame := func(a, b iceberg.NestedField) bool {
 		return a.Name == b.Name && a.Doc == b.Doc && a.Type.Equals(b.Type)
 	}
-	if err == nil && !slices.EqualFunc(columns, v.translated[index].Columns, isSame) {
+	isAltered := was.Stored.Properties[notices.VerbatimProperty] != stored.Properties[notices.VerbatimProperty]
+	if isAltered || !slices.EqualFunc(columns, was.Columns, isSame) {
 		return &Error{Kind: Unavailable, Message: ErrTableChanged.Error(), Cause: ErrTableChanged}
 	}
-	return err
+	return nil
 }
 
 // bytes returns about how much memory the query takes before it runs.

@@ -46,8 +46,8 @@ func (c *Catalog) copiedMetadata(q *call, entry metadata.Table, s *tables.State)
 	return c.withWarnings(q, entry, s, nil, raw)
 }
 
-// withWarnings sets notices.Property in a table's metadata. A query must not run without it, since it says which queries
-// would give a wrong answer.
+// withWarnings sets notices.Property and notices.VerbatimProperty in a table's metadata. A query must not run without
+// the first, since it says which queries would give a wrong answer.
 func (c *Catalog) withWarnings(
 	q *call, entry metadata.Table, s *tables.State, view *overlay.Difference, raw []byte,
 ) ([]byte, error) {
@@ -63,16 +63,22 @@ func (c *Catalog) withWarnings(
 		r.Accepted = topic.Config.AcceptedMisfits()
 	}
 
-	found, err := c.caveats.Warnings(ctx, r)
+	found, err := c.caveats.Find(ctx, r)
 	if err != nil {
 		return nil, fmt.Errorf("check the values of table %s: %w", entry.Topic, err)
 	}
-	if len(found) == 0 {
+	if len(found.Warnings) == 0 && len(found.Verbatim) == 0 {
 		return raw, nil
 	}
 
-	text, _ := json.Marshal(found) // This type always encodes.
-	return withProperties(raw, func(properties map[string]string) { properties[notices.Property] = string(text) })
+	return withProperties(raw, func(properties map[string]string) {
+		warnings, _ := json.Marshal(found.Warnings) // These types always encode.
+		verbatim, _ := json.Marshal(found.Verbatim)
+		properties[notices.VerbatimProperty] = string(verbatim)
+		if len(found.Warnings) > 0 {
+			properties[notices.Property] = string(warnings)
+		}
+	})
 }
 
 // topicOf returns nil if a table's topic cannot be read. No misfits then count as accepted.

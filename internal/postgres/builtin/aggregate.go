@@ -190,13 +190,16 @@ func (c *Call) sum() Value {
 	// The whole parts and the fractions are added apart, so that each has room.
 	const maxScale = 28
 	whole := c.Aggregate("sum", "CAST(split_part($1, '.', 1) AS HUGEINT)")
-	fraction := c.Aggregate("sum", fmt.Sprintf(
-		"CAST(CASE WHEN starts_with($1, '-') THEN '-0.' ELSE '0.' END || split_part($1, '.', 2) || '0' AS DECIMAL(38,%d))", maxScale))
+	digits := func(from, count int) string {
+		return c.Aggregate("sum", fmt.Sprintf("CASE WHEN starts_with($1, '-') THEN -1 ELSE 1 END * "+
+			"CAST(rpad(substr(split_part($1, '.', 2), %d), %d, '0') AS BIGINT)", from, count))
+	}
+	fraction := placePoint(Expand("$1 * 10000000000 + $2", digits(1, 18), digits(19, maxScale-18)), fmt.Sprint(maxScale))
 	total := Let(func(parts ...string) string {
-		sum := addNumbers("+", "CAST("+parts[0]+" AS VARCHAR)", rescale("CAST("+parts[1]+" AS VARCHAR)", parts[2], false), v.Type.Decimal.IsRounded)
+		sum := addNumbers("+", "CAST("+parts[0]+" AS VARCHAR)", rescale(parts[1], parts[2], false), v.Type.Decimal.IsRounded)
 		isLost := fmt.Sprint(parts[2], " > ", maxScale)
 		if v.Type.Decimal.IsRounded { // What is lost lies beyond the 15th digit, unless the sum is tiny.
-			isLost += fmt.Sprintf(" AND %s = 0 AND abs(%s) < 1e-10", parts[0], parts[1])
+			isLost += fmt.Sprintf(" AND %s = 0 AND abs(CAST(%s AS DOUBLE)) < 1e-10", parts[0], parts[1])
 		}
 		return Check(isLost, errOverflow.Code, errOverflow.Message, sum)
 	}, whole, fraction, c.Aggregate("max", scaleOf))

@@ -28,6 +28,17 @@ func NumericText(v Value) string {
 	return v.SQL
 }
 
+// toDecimal rounds a number, in either form, to a fixed type.
+func toDecimal(number Value, t types.Type) string {
+	const narrowDigits = 18 // DuckDB reads a text as a wider decimal a hundred times more slowly.
+	number = number.magnitude()
+	if number.Type.Decimal.IsFixed || t.Decimal.Precision <= narrowDigits || t.Decimal.Scale >= narrowDigits {
+		return "CAST(" + number.SQL + " AS " + t.DuckDB() + ")"
+	}
+	narrow := types.Fixed(narrowDigits, t.Decimal.Scale)
+	return Expand("coalesce(CAST(TRY_CAST($1 AS "+narrow.DuckDB()+") AS "+t.DuckDB()+"), CAST($1 AS "+t.DuckDB()+"))", number.SQL)
+}
+
 // placePoint returns the number that some digits with a sign stand for at a scale, which may be negative.
 func placePoint(digits, scale string) string {
 	return Let(func(v ...string) string {
@@ -99,7 +110,13 @@ var (
 
 // fromFloat returns the first significant digits of a DOUBLE, without zeros at the end of its fraction.
 func fromFloat(float string, digits int) string {
-	return fromPrinted(float, fmt.Sprintf(`printf('%%.%de', $1)`, digits-1))
+	return Let(func(v ...string) string {
+		// DuckDB's own text will do if it is short, and has no exponent.
+		const short = `CASE WHEN strlen($1) <= %d AND NOT contains($1, 'e') AND $1[-1] <= '9' AND $1 <> '-0.0'
+			THEN CASE WHEN ends_with($1, '.0') THEN $1[:-3] ELSE $1 END ELSE $2 END`
+		general := fromPrinted(v[0], fmt.Sprintf(`printf('%%.%de', $1)`, digits-1))
+		return Once("CAST("+v[0]+" AS VARCHAR)", func(text string) string { return Expand(fmt.Sprintf(short, digits+1), text, general) })
+	}, float)
 }
 
 // fromPrinted takes a template that prints a DOUBLE with an exponent.

@@ -71,6 +71,9 @@ func (d *document) value(t types.Type) Value {
 	switch {
 	case d.column != nil:
 		v.SQL = d.column.read(d.steps)
+		if field, ok := v.field(); ok && d.column.Record != "" && !field.Type.Is(types.Float8) {
+			v.SQL = fmt.Sprintf("coalesce(CAST(to_json(%s) AS VARCHAR), %s)", field.SQL, v.SQL)
+		}
 	case t.Is(types.JSON):
 		v.SQL = follow(d.root, stepList(d.steps))
 	default:
@@ -90,14 +93,14 @@ func stepList(steps []string) string {
 // respelledNumber matches a number that DuckDB may write in another way, and some other texts.
 const respelledNumber = `[\[:,]\s*-?\d+(\.\d+0\b|[.\d]*[eE]|[.\d]{16})`
 
-// lookUp is follow for constant steps of a jsonb. It is ten times faster for the documents that DuckDB reads rightly.
+// lookUp is follow for constant steps of a jsonb. It is faster for the documents that DuckDB reads rightly.
 func lookUp(root string, steps []string) string {
 	if len(steps) == 0 {
 		return root
 	}
 
 	pointer := ""
-	doubts := []string{respelledNumber}
+	var repeats []string
 	for _, step := range steps {
 		key := step[1:]
 		if _, err := strconv.Atoi(strings.TrimSpace(key)); err == nil || key == "-" { // A pointer would take it for an index too.
@@ -106,14 +109,22 @@ func lookUp(root string, steps []string) string {
 
 		pointer += "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(key)
 		quoted := regexp.QuoteMeta(quoteKey(key))
-		doubts = append(doubts, quoted+`\s*:(?s:.*)`+quoted+`\s*:`)
+		repeats = append(repeats, quoted+`\s*:(?s:.*)`+quoted+`\s*:`)
 	}
 
+	// Each CASE gives NULL for a document that needs follow, and an empty text for one without the value.
 	return Let(func(v ...string) string {
-		return fmt.Sprintf("CASE WHEN regexp_matches(%s, %s) THEN %s ELSE CAST(json_extract(%[1]s, %[4]s) AS VARCHAR) END",
-			v[0], Quote(strings.Join(doubts, "|")), follow(v[0], stepList(steps)), Quote(pointer))
+		found := Expand(`CASE WHEN starts_with($2, '"') OR NOT regexp_matches($2, '\d[.eE]') THEN $2
+			WHEN NOT `+isContainer("$2")+` THEN nullif(regexp_extract(split_part($1, $3, 2), '^\s*:\s*([-+.\deE]+)', 1), '')
+			WHEN NOT regexp_matches($1, '`+respelledNumber+`') THEN $2 END`,
+			v[0], fmt.Sprintf("coalesce(CAST(json_extract(%s, %s) AS VARCHAR), '')", v[0], Quote(pointer)), Quote(quoteKey(steps[len(steps)-1][1:])))
+		return nullIf(fmt.Sprintf("coalesce(CASE WHEN NOT regexp_matches(%s, %s) THEN %s END, %s)",
+			v[0], Quote(strings.Join(repeats, "|")), found, follow(v[0], stepList(steps))), "''")
 	}, root)
 }
+
+// nullIf is DuckDB's macro of that name, which would compute the value twice.
+func nullIf(value, other string) string { return Expand("CASE WHEN $1 <> $2 THEN $1 END", value, other) }
 
 func quoteKey(key string) string { return string(types.Document{Kind: '"', Text: key}.Append(nil)) }
 
@@ -136,9 +147,10 @@ func (n *NestedColumn) read(steps []string) string {
 
 	// A field whose name differs only in case fills the same column.
 	name := quoteKey(n.Field)
-	record := Expand(fmt.Sprintf(`CASE WHEN contains($1, %s) THEN $1 ELSE regexp_replace($1, %s, %s) END`,
-		Quote(name), Quote(`(?i)`+regexp.QuoteMeta(name)+`\s*:`), Quote(strings.ReplaceAll(name, `\`, `\\`)+":")),
-		"ltrim(decode("+n.Record+", 'replace'), chr(65279) || "+jsonSpaces+")")
+	respelled := fmt.Sprintf("regexp_replace(ltrim($1, chr(65279) || %s), %s, %s)",
+		jsonSpaces, Quote(`(?i)`+regexp.QuoteMeta(name)+`\s*:`), Quote(strings.ReplaceAll(name, `\`, `\\`)+":"))
+	record := Expand("CASE WHEN NOT contains($1, "+Quote(name)+") THEN "+respelled+" WHEN starts_with($1, '{') THEN $1 "+
+		"ELSE ltrim($1, chr(65279) || "+jsonSpaces+") END", "decode("+n.Record+", 'replace')")
 
 	hasJSON := n.Record + " IS NOT NULL"
 	if n.HasSchemas {

@@ -349,7 +349,7 @@ func (e *Env) Records(v Value, isSet bool, fields []types.Field) (Value, error) 
 }
 
 func (c *Call) fromJSON(v Value, to types.Type) Value {
-	present := Value{SQL: "nullif(" + v.SQL + ", 'null')", Type: v.Type}
+	present := Value{SQL: nullIf(v.SQL, "'null'"), Type: v.Type}
 	switch {
 	case to.Is(types.JSON, types.JSONB):
 		return c.As(present, to)

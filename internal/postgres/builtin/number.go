@@ -191,5 +191,5 @@ func modifyNumeric(c *Call) (string, error) {
 
 	// DuckDB's cast does not notice if the rounding adds a digit, so it first rounds in a wider type.
 	wider := types.Fixed(declared.Decimal.Precision+1, declared.Decimal.Scale)
-	return c.toResult("CAST(" + c.Args[0].SQL + " AS " + wider.DuckDB() + ")"), nil
+	return c.toResult(toDecimal(c.Args[0], wider)), nil
 }

@@ -159,9 +159,10 @@ func roundNumeric(rounds bool) Emitter {
 			c.Result = types.Fixed(d.Precision-d.Scale+1+scale, scale)
 		}
 		if rounds {
-			return c.toResult(number.SQL), nil
+			return toDecimal(number, c.Result), nil
 		}
-		return c.toResult(fmt.Sprintf(`regexp_extract(%s, '^[^.]*(\.\d{0,%d})?')`, NumericText(number), scale)), nil
+		kept := fmt.Sprintf(`regexp_extract(%s, '^[^.]*(\.\d{0,%d})?')`, NumericText(number), scale)
+		return toDecimal(Value{SQL: kept, Type: types.Numeric}, c.Result), nil
 	}
 }
 

@@ -39,7 +39,7 @@ func Expand(template string, args ...string) string {
 	hasLambda := strings.Contains(template, "lambda ")
 	isBound := make([]bool, len(args))
 	for i, arg := range args {
-		isBound[i] = uses[i] > 1 && (len(arg) > maxRepeatedBytes || IsRooted(arg))
+		isBound[i] = uses[i] > 1 && !isRepeatable(arg)
 		hasLambda = hasLambda || isBound[i]
 	}
 
@@ -67,6 +67,11 @@ func Expand(template string, args ...string) string {
 		return "(" + body + ")"
 	}
 	return fmt.Sprintf("(list_transform([{%s}], lambda %s: %s)[1])", strings.Join(fields, ", "), variable, body)
+}
+
+func isRepeatable(sql string) bool {
+	isCostly := strings.Contains(sql, "json_extract(") || strings.Contains(sql, "printf(") || strings.Contains(sql, "regexp_")
+	return len(sql) <= maxRepeatedBytes && !isCostly && !IsRooted(sql)
 }
 
 func indexOf(placeholder string) int {
@@ -103,12 +108,20 @@ func variableFor(sources ...string) string {
 func Let(body func(names ...string) string, args ...string) string {
 	isPlain := true
 	for _, arg := range args {
-		isPlain = isPlain && len(arg) <= maxRepeatedBytes && !IsRooted(arg)
+		isPlain = isPlain && isRepeatable(arg)
 	}
 	if isPlain {
 		return "(" + body(args...) + ")"
 	}
+	return bind(body, args...)
+}
 
+// Once is Let for an expression that is short, and yet too costly to repeat.
+func Once(arg string, body func(name string) string) string {
+	return bind(func(names ...string) string { return body(names[0]) }, arg)
+}
+
+func bind(body func(names ...string) string, args ...string) string {
 	variable := variableFor(args...)
 	names := make([]string, len(args))
 	fields := make([]string, len(args))

@@ -18,7 +18,7 @@ import (
 )
 
 // compile returns a portal's query for the engine, and its columns. It gives the statement the types of its parameters.
-func (c *session) compile(ctx context.Context, p *portal) (*engine.Translation, []column, error) {
+func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*engine.Translation, []column, error) {
 	text := p.statement.command.Query
 	if err := c.memory.take(len(text) * lexedBytes); err != nil {
 		return nil, nil, err
@@ -38,7 +38,7 @@ func (c *session) compile(ctx context.Context, p *portal) (*engine.Translation, 
 	c.transaction.began = cmp.Or(c.transaction.began, now)
 	env := &builtin.Env{Zone: c.settings.Zone(), TransactionStart: c.transaction.began, StatementStart: now}
 	about := catalog.Session{Database: c.server.opt.Database, User: c.user, ProcessID: int32(c.key.ProcessID), Settings: c.settings}
-	relations := c.server.catalog.Read(ctx, about, env, parsed, parameters)
+	relations := c.server.catalog.Read(ctx, about, env, catalog.Statement{Tree: parsed.Tree, Parameters: parameters, Use: use})
 	compiled, err := parsed.Compile(env, relations, parameters)
 	if err != nil {
 		return nil, nil, err
@@ -87,7 +87,7 @@ func (p *portal) parameterText(i int, t types.Type) (*string, error) {
 }
 
 func (c *session) describeQuery(ctx context.Context, p *portal) ([]column, error) {
-	_, columns, err := c.compile(ctx, p)
+	_, columns, err := c.compile(ctx, p, catalog.ToDescribe)
 	if err != nil {
 		return nil, c.queryError(p, err)
 	}
@@ -105,7 +105,7 @@ func (c *session) start(ctx context.Context, p *portal) (err error) {
 
 	for range maxCompilations {
 		query := engine.Query{Text: p.statement.command.Query}
-		query.Translation, p.columns, err = c.compile(ctx, p)
+		query.Translation, p.columns, err = c.compile(ctx, p, catalog.ToRun)
 		if err == nil {
 			p.cursor, err = c.server.opt.Engine.Open(life, query)
 		} else {

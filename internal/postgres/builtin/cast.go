@@ -206,6 +206,8 @@ func (e *Env) Literal(text string, t types.Type) (Value, error) {
 		return Value{SQL: e.Quote(text), Type: t, Constant: &text}, nil
 	case t.Is(types.Numeric):
 		return numericLiteral(text)
+	case t.IsReference():
+		return e.referenceLiteral(text, t)
 	case behaviorOf(t).read == nil && t.Element == nil:
 		return Value{}, Unsupported("constants of the type %s", t.SQLName)
 	}

@@ -23,6 +23,8 @@ func (e *Env) Cell(v Value) (sql string, err error) {
 			return "CAST(" + cell + " AS VARCHAR)"
 		})
 		return "to_json(" + cells + ")", err
+	case v.Type.IsReference():
+		return e.referenceCell(v)
 	case v.Type.IsPrinted():
 		v, err = e.Print(v)
 		return v.SQL, err

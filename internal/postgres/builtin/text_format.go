@@ -7,6 +7,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // This file has the functions that make a text of values of any type.
@@ -22,6 +23,8 @@ func formatters() []Entry {
 		{"nullable format(text) text", format},
 		{"nullable format(text, any...) text", format},
 		{"quote_ident(text) text", SQL(quotedName)},
+		{"parse_ident(text) text[]", SQL(identifierParts)},
+		{"set pg_get_keywords() (word text)", SQL("string_split('" + keywords + "', ' ')")},
 		{"quote_literal(text) text", quoteLiteral},
 		{"quote_literal(anyelement) text", quoteLiteral},
 		{"nullable quote_nullable(text) text", quoteNullable},
@@ -52,6 +55,23 @@ const (
 	quotedName     = `CASE WHEN regexp_full_match($1, '[a-z_][a-z0-9_]*') AND NOT contains(' ` + keywords + ` ', ' ' || $1 || ' ') THEN $1
 		ELSE '"' || replace($1, '"', '""') || '"' END`
 )
+
+var identifierParts = Check(`NOT regexp_full_match($1, '\s*(?:`+identifier+`)\s*(?:\.\s*(?:`+identifier+`)\s*)*')`,
+	sqlstate.InvalidParameterValue, "string is not a valid identifier",
+	`list_transform(regexp_extract_all($1, '`+identifier+`'), lambda part: CASE WHEN part ^@ '"' THEN replace(part[2:-2], '""', '"')
+		ELSE translate(part, 'ABCDEFGHIJKLMNOPQRSTUVWXYZ', 'abcdefghijklmnopqrstuvwxyz') END)`)
+
+const identifier = `"(?:[^"]|"")+"|(?:[[:alpha:]_]|[^[:ascii:]])(?:[\w$]|[^[:ascii:]])*`
+
+var plainName = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
+
+// QuoteName is quote_ident in the broker.
+func QuoteName(name string) string {
+	if plainName.MatchString(name) && !strings.Contains(" "+keywords+" ", " "+name+" ") {
+		return name
+	}
+	return sqltext.Identifier(name)
+}
 
 // keywords are the words that need quotes as names.
 const keywords = "all analyse analyze and any array as asc asymmetric authorization between bigint binary bit boolean both case cast char " +

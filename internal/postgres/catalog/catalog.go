@@ -3,6 +3,10 @@ package catalog
 
 import (
 	"context"
+	"sync"
+
+	"github.com/sqlc-dev/oliphant/ast"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
@@ -21,10 +25,13 @@ type Source struct {
 }
 
 // Catalog is safe for concurrent use.
-type Catalog struct{ source Source }
+type Catalog struct {
+	source   Source
+	listings *semaphore.Weighted
+}
 
 // New returns the catalog of a source's tables.
-func New(source Source) *Catalog { return &Catalog{source} }
+func New(source Source) *Catalog { return &Catalog{source, semaphore.NewWeighted(maxListings)} }
 
 // Session is what the system functions tell about a connection.
 type Session struct {
@@ -33,26 +40,61 @@ type Session struct {
 	Settings       settings.Settings
 }
 
-// Reading is the catalog as one statement sees it. It implements compile.Catalog.
+// Statement is what the catalog is read for.
+type Statement struct {
+	Tree       *ast.Node
+	Parameters []compile.Parameter
+	Use        Use
+}
+
+// Use says why a statement is compiled.
+type Use int
+
+// The uses.
+const (
+	ToRun      Use = iota + 1
+	ToDescribe     // The system relations need no rows.
+)
+
+// Reading is the catalog as one statement sees it. It implements compile.Catalog and builtin.Extension.
 type Reading struct {
 	*Catalog
-	ctx     context.Context
-	session Session
-	env     *builtin.Env
+	ctx       context.Context
+	session   Session
+	env       *builtin.Env
+	statement Statement
+
+	// Each of these asks the source at most once.
+	tables  func() ([]table, error)
+	columns func() ([]column, error)
+	// These keep what a statement may need many times.
+	listed      map[*systemRelation]listing
+	directories map[uint32]*directory // by the OID of their type
 
 	// Tables are those of topics that the statement reads, for engine.Translation.
 	Tables []*engine.Table
 }
 
-// Read returns the catalog for one compilation of a statement.
-func (c *Catalog) Read(ctx context.Context, session Session, env *builtin.Env, _ compile.Statement, _ []compile.Parameter) *Reading {
-	return &Reading{Catalog: c, ctx: ctx, session: session, env: env}
+// Read returns the catalog for one compilation of a statement, and makes it the extension of env.
+func (c *Catalog) Read(ctx context.Context, session Session, env *builtin.Env, statement Statement) *Reading {
+	r := &Reading{
+		Catalog: c, ctx: ctx, session: session, env: env, statement: statement,
+		listed: map[*systemRelation]listing{}, directories: map[uint32]*directory{},
+	}
+	r.tables = sync.OnceValues(r.listTables)
+	r.columns = sync.OnceValues(r.listColumns)
+	env.Extension = r
+	return r
 }
 
 // Relation implements compile.Catalog.
 func (r *Reading) Relation(database, schema, name string) (*compile.Relation, error) {
 	if database != "" && database != r.session.Database {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %s.%s.%s", database, schema, name)
+	}
+
+	if system := findSystemRelation(schema, name); system != nil {
+		return r.systemTable(system)
 	}
 
 	// The schemas also have their names in korvet's own SQL.
@@ -63,6 +105,8 @@ func (r *Reading) Relation(database, schema, name string) (*compile.Relation, er
 		return r.topicTable(settings.LiveSchema, name)
 	case settings.CopiedSchema, r.session.Database:
 		return r.topicTable(settings.CopiedSchema, name)
+	case systemSchema, standardSchema:
+		return nil, sqlstate.New(sqlstate.UndefinedTable, "korvet's catalog does not have %s.%s", schema, name)
 	}
 	return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", schema+"."+name)
 }

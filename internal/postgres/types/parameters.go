@@ -22,6 +22,8 @@ func (t Type) textOfBinary(codecs *pgtype.Map, data []byte) (string, error) {
 	switch {
 	case t.Element != nil:
 		return t.Element.textOfBinaryArray(codecs, data)
+	case t.IsReference():
+		return OID.textOfBinary(codecs, data)
 	case t.Is(JSONB):
 		return strings.TrimPrefix(string(data), "\x01"), nil // the version of the form
 	case t.Is(Bytea):

@@ -72,6 +72,7 @@ var (
 	scalars = []Type{
 		Text, Varchar, BPChar, Name, Char, JSON, JSONB, JSONPath, Bool, Bytea, UUID, Int2, Int4, Int8, OID, Float4, Float8, Numeric,
 		Date, Time, Interval, Timestamp, Timestamptz, Void, Record,
+		RegClass, RegType, RegProc, RegProcedure, RegNamespace, RegRole, NodeTree, ACLItem, XID,
 	}
 )
 
@@ -117,11 +118,12 @@ func ByOID(oid uint32) (_ Type, ok bool) {
 	return Type{}, false
 }
 
-// ByName returns one of All that is no array, by its name in pg_type.
+// ByName returns one of All that is no array by its name in pg_type, or the type that stands in for that name.
 func ByName(name string) (_ Type, ok bool) {
 	i := slices.IndexFunc(scalars, func(t Type) bool { return t.Name == name })
 	if i < 0 {
-		return Type{}, false
+		t, ok := standIns[name]
+		return t, ok
 	}
 	return scalars[i], true
 }

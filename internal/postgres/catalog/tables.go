@@ -1,0 +1,163 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/postgres/settings"
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
+)
+
+// This file lists the topics' tables and their columns for the system relations.
+
+const (
+	systemSchema   = "pg_catalog"
+	standardSchema = "information_schema"
+
+	// firstOID is where PostgreSQL's own objects end. The last is below 2^31, since some clients keep OIDs signed.
+	firstOID = 16384
+	oidPairs = (1<<31 - firstOID) / 2
+
+	// These bound the work of listing the columns for one query.
+	concurrentLoads = 4
+	tableTimeout    = 10 * time.Second
+	listingTimeout  = time.Minute
+	maxColumns      = 75_000 // Their JSON fits into a user's part of the engine's queue.
+
+	// maxListings of columns run at a time. They come before the engine's queue, so its limits do not bound their memory.
+	maxListings = 8
+)
+
+var errTooManyColumns = sqlstate.New(sqlstate.ProgramLimitExceeded, "there are too many tables to list all their columns").
+	WithHint("Name the tables, as in WHERE table_name = 'trips'.")
+
+type schema struct {
+	oid  uint32
+	name string
+}
+
+var (
+	liveSchema   = schema{2200, settings.LiveSchema}
+	copiedSchema = schema{2201, settings.CopiedSchema}
+	schemas      = []schema{{11, systemSchema}, liveSchema, copiedSchema, {13000, standardSchema}}
+)
+
+type table struct {
+	oid    uint32
+	schema schema
+	name   string
+}
+
+type column struct {
+	owner    *table
+	position int
+	name     string
+	typeOID  uint32
+	modifier int32
+}
+
+func (r *Reading) listTables() ([]table, error) {
+	names, err := r.source.TableNames(r.ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the tables: %w", err)
+	}
+	return numberTables(names), nil
+}
+
+// numberTables gives each live table an even OID, and its copied table the next. The OID is a hash of the name, so all
+// brokers agree on it. If two hashes collide, the later name takes the next free pair.
+func numberTables(names []string) (tables []table) {
+	taken := map[uint32]bool{}
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		hash := fnv.New64a()
+		hash.Write([]byte(name))
+		pair := uint32(hash.Sum64() % oidPairs)
+		for taken[pair] {
+			pair = (pair + 1) % oidPairs
+		}
+		taken[pair] = true
+
+		oid := firstOID + 2*pair
+		tables = append(tables, table{oid, liveSchema, name}, table{oid + 1, copiedSchema, name})
+	}
+	return tables
+}
+
+// listColumns returns those of the tables that the statement may show.
+func (r *Reading) listColumns() ([]column, error) {
+	all, err := r.tables()
+	if err != nil {
+		return nil, err
+	}
+	mayShow := columnFilter(r.statement)
+	shown := slices.DeleteFunc(slices.Clone(all), func(t table) bool { return !mayShow(t) })
+
+	if err := r.listings.Acquire(r.ctx, 1); err != nil {
+		return nil, err
+	}
+	defer r.listings.Release(1)
+	return loadColumns(r.ctx, r.source, shown)
+}
+
+// loadColumns fails if none of the tables can be read. Otherwise it gives an unreadable table one column whose name is
+// the cause, so that the table neither looks empty nor hides the others.
+func loadColumns(ctx context.Context, source Source, tables []table) ([]column, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, listingTimeout, errTooManyColumns)
+	defer cancel()
+
+	columns := make([][]column, len(tables))
+	failures := make([]error, len(tables))
+	var count atomic.Int64
+	var group errgroup.Group
+	group.SetLimit(concurrentLoads)
+	for i := range tables {
+		group.Go(func() error {
+			if ctx.Err() != nil || count.Load() > maxColumns {
+				return nil
+			}
+			columns[i], failures[i] = columnsOf(ctx, source, &tables[i])
+			count.Add(int64(len(columns[i])))
+			return nil
+		})
+	}
+	_ = group.Wait() // The errors are in failures.
+
+	switch {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case count.Load() > maxColumns:
+		return nil, errTooManyColumns
+	case len(tables) > 0 && !slices.Contains(failures, nil):
+		return nil, failures[0]
+	}
+
+	for i, err := range failures {
+		if err != nil {
+			columns[i] = []column{{&tables[i], 1, "error: " + redact.Text(err.Error()), types.Text.OID, -1}}
+		}
+	}
+	return slices.Concat(columns...), nil
+}
+
+func columnsOf(ctx context.Context, source Source, t *table) (columns []column, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, tableTimeout)
+	defer cancel()
+
+	loaded, err := source.LoadTable(ctx, t.name, t.schema == liveSchema)
+	if err != nil {
+		return nil, fmt.Errorf("read the columns of %s.%s: %w", t.schema.name, t.name, err)
+	}
+	for i, field := range loaded.Columns {
+		shown := typeOf(field.Type)
+		columns = append(columns, column{t, i + 1, field.Name, shown.OID, shown.Modifier})
+	}
+	return columns, nil
+}

@@ -93,6 +93,8 @@ func objectFunctions() []builtin.Entry {
 		}),
 		{Signature: "nullable pg_typeof(any) regtype", Emit: typeOfArgument},
 
+		{Signature: "pg_size_pretty(int8) text", Emit: prettySize},
+
 		template("pg_encoding_to_char(int4) name", "CASE WHEN $1 = 6 THEN 'UTF8' WHEN $1 <> 6 THEN '' END"),
 		template("pg_tablespace_location(oid) text", "CASE WHEN $1 IS NOT NULL THEN '' END"),
 		template("pg_is_other_temp_schema(oid) bool", "$1 <> $1"),
@@ -127,6 +129,16 @@ func isTableVisible(r *Reading, c *builtin.Call) (string, error) {
 // typeOfArgument still computes its argument, which may be an aggregate or a set.
 func typeOfArgument(c *builtin.Call) (string, error) {
 	return c.Expand(fmt.Sprintf("CAST(CASE WHEN $1 IS NULL THEN %d ELSE %[1]d END AS UINTEGER)", c.Args[0].Type.OID)), nil
+}
+
+// prettySize takes the first unit of which there are fewer than 10,240, and rounds halves away from zero.
+func prettySize(c *builtin.Call) (string, error) {
+	cases := "CASE WHEN $1 BETWEEN -10239 AND 10239 THEN $1 || ' bytes'"
+	for i, unit := range []string{"kB", "MB", "GB", "TB", "PB"} {
+		halves := fmt.Sprintf("($1 // %d)", 1<<(10*i+9))
+		cases += fmt.Sprintf(" WHEN abs(%s) < 20479 OR %t THEN (%[1]s + sign($1)) // 2 || ' %[3]s'", halves, unit == "PB", unit)
+	}
+	return c.Expand(cases + " END"), nil
 }
 
 // absentFunctions describe what korvet lacks or does not know, such as comments, indexes and sizes. All give NULL.

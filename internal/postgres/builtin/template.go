@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -43,12 +44,14 @@ func Expand(template string, args ...string) string {
 		hasLambda = hasLambda || isBound[i]
 	}
 
+	bindsColumns := hasLambda && mixesTables(args)
 	variable := ""
 	var fields []string
 	operands := make([]string, len(args))
 	for i, arg := range args {
 		operands[i] = arg
-		if isBound[i] || (hasLambda && uses[i] > 0 && IsRooted(arg)) {
+		mustStayOutside := (hasLambda && IsRooted(arg)) || (bindsColumns && tableAlias.MatchString(arg))
+		if isBound[i] || (uses[i] > 0 && mustStayOutside) {
 			if variable == "" {
 				variable = variableFor(args...)
 			}
@@ -72,6 +75,16 @@ func Expand(template string, args ...string) string {
 func isRepeatable(sql string) bool {
 	isCostly := strings.Contains(sql, "json_extract(") || strings.Contains(sql, "printf(") || strings.Contains(sql, "regexp_")
 	return len(sql) <= maxRepeatedBytes && !isCostly && !IsRooted(sql)
+}
+
+// tableAlias matches the qualifier of a column.
+var tableAlias = regexp.MustCompile(`\bt\d+\.`)
+
+// mixesTables reports whether expressions read several tables. One may be that of an outer query, and DuckDB cannot bind a
+// lambda that captures a column from another query than its list's. So they must all reach the lambda in its list.
+func mixesTables(expressions []string) bool {
+	aliases := tableAlias.FindAllString(strings.Join(expressions, " "), -1)
+	return slices.ContainsFunc(aliases, func(alias string) bool { return alias != aliases[0] })
 }
 
 func indexOf(placeholder string) int {
@@ -111,7 +124,9 @@ func Let(body func(names ...string) string, args ...string) string {
 		isPlain = isPlain && isRepeatable(arg)
 	}
 	if isPlain {
-		return "(" + body(args...) + ")"
+		if sql := body(args...); !strings.Contains(sql, "lambda ") || !mixesTables(args) {
+			return "(" + sql + ")"
+		}
 	}
 	return bind(body, args...)
 }

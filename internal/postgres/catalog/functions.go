@@ -96,12 +96,14 @@ func objectFunctions() []builtin.Entry {
 		{Signature: "pg_size_pretty(int8) text", Emit: prettySize},
 
 		template("pg_encoding_to_char(int4) name", "CASE WHEN $1 = 6 THEN 'UTF8' WHEN $1 <> 6 THEN '' END"),
+		template("pg_char_to_encoding(name) int4", "CASE WHEN upper($1) IN ('UTF8', 'UTF-8') THEN 6 WHEN $1 IS NOT NULL THEN -1 END"),
 		template("pg_tablespace_location(oid) text", "CASE WHEN $1 IS NOT NULL THEN '' END"),
 		template("pg_is_other_temp_schema(oid) bool", "$1 <> $1"),
 		template("pg_relation_is_publishable(regclass) bool", "$1 <> $1"),
 		template("pg_relation_is_updatable(regclass, bool) int4", "0"),
 		template("pg_column_is_updatable(regclass, int2, bool) bool", "false"),
-		template("set pg_partition_ancestors(regclass) (relid regclass)", "CAST([] AS UINTEGER[])"),
+		{Signature: "set pg_partition_ancestors(regclass) (relid regclass)", Emit: noRows},
+		{Signature: "set pg_partition_tree(regclass) (relid regclass, parentrelid regclass, isleaf bool, level int4)", Emit: noRows},
 		template("set pg_options_to_table(text[]) (option_name text, option_value text)", `list_transform($1, lambda setting:
 			{'f1': split_part(setting, '=', 1), 'f2': CASE WHEN contains(setting, '=') THEN setting[strpos(setting, '=') + 1:] END})`),
 		template("set information_schema._pg_expandarray(anyarray) (x anyelement, n int4)",
@@ -116,6 +118,8 @@ func objectFunctions() []builtin.Entry {
 	}
 	return entries
 }
+
+func noRows(c *builtin.Call) (string, error) { return "CAST([] AS " + c.Result.DuckDB() + "[])", nil }
 
 // isTableVisible relies on the OIDs of copied tables being odd.
 func isTableVisible(r *Reading, c *builtin.Call) (string, error) {
@@ -164,6 +168,7 @@ func absentFunctions() (entries []builtin.Entry) {
 		pg_get_partkeydef(oid) text
 		pg_get_partition_constraintdef(oid) text
 		pg_get_functiondef(oid) text
+		pg_get_function_sqlbody(oid) text
 		pg_get_function_result(oid) text
 		pg_get_function_arguments(oid) text
 		pg_get_function_identity_arguments(oid) text

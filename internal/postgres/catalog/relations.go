@@ -79,20 +79,22 @@ func (r *Reading) systemTable(system *systemRelation) (*compile.Relation, error)
 		relation.SQL = "(SELECT CAST(NULL AS VARCHAR[]) AS cells WHERE false)" // DuckDB drops what is joined with it.
 	}
 
-	for i, definition := range columnSeparator().Split(strings.TrimSpace(system.columns), -1) {
+	definitions := columnSeparator().Split(strings.TrimSpace(system.columns), -1)
+	for i, definition := range append(definitions, fmt.Sprint("tableoid oid=", system.oid)) {
 		declaration, constant, isConstant := strings.Cut(definition, "=")
 		name, typeName, _ := strings.Cut(declaration, " ")
 		t := mustType(typeName)
 
 		// The compiler tells columns apart by their SQL, so each has its own index. Beyond a row's cells, it gives NULL.
 		index := cmp.Or(slices.Index(rows.columns, name)+1, len(rows.columns)+i+1)
-		relation.Columns = append(relation.Columns, compile.RelationColumn{Name: name, Read: func(alias string) (builtin.Value, error) {
+		read := func(alias string) (builtin.Value, error) {
 			if !isConstant {
 				return builtin.Value{SQL: fmt.Sprintf("CAST(%s.cells[%d] AS %s)", alias, index, t.DuckDB()), Type: t}, nil
 			}
 			v, err := r.constant(constant, t)
 			return builtin.Value{SQL: fmt.Sprintf("(CASE WHEN len(%s.cells) < %d THEN %s END)", alias, index, v.SQL), Type: t}, err
-		}})
+		}
+		relation.Columns = append(relation.Columns, compile.RelationColumn{Name: name, IsHidden: i == len(definitions), Read: read})
 	}
 	return relation, nil
 }

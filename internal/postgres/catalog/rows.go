@@ -25,7 +25,7 @@ var fillers = map[string]filler{
 	},
 	"pg_proc":      {"oid proname prosrc prorettype", functionRows},
 	"pg_collation": {"oid collname collprovider", collationRows},
-	"pg_settings":  {"name setting", settingRows},
+	"pg_settings":  {"name setting reset_val", settingRows},
 
 	"pg_namespace": {"oid nspname", schemaRows},
 	"schemata":     {"oid schema_name", schemaRows},
@@ -92,7 +92,8 @@ func collationRows(*Reading) ([]row, error) {
 func settingRows(r *Reading) ([]row, error) {
 	return rowsOf(slices.Sorted(maps.Keys(r.session.Settings.All())), func(name string) row {
 		spelled, value, _ := r.session.Settings.Get(name) // The name is known.
-		return row{spelled, value}
+		_, initial, _ := r.session.Settings.ResetAll().Get(name)
+		return row{spelled, value, initial}
 	}), nil
 }
 

@@ -42,6 +42,8 @@ type Relation struct {
 // RelationColumn is a column of a table.
 type RelationColumn struct {
 	Name string
+	// IsHidden marks a system column, which only a qualified name finds, and a star does not.
+	IsHidden bool
 	// Read returns the column's value, given the table's alias. It is NULL in a row that an outer join has added.
 	Read func(alias string) (builtin.Value, error)
 }

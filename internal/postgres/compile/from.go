@@ -123,7 +123,11 @@ func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 		if err != nil {
 			return nil, err
 		}
-		table.columns = append(table.columns, &column{stored.Name, value})
+		if stored.IsHidden {
+			table.hidden = append(table.hidden, &column{stored.Name, value})
+		} else {
+			table.columns = append(table.columns, &column{stored.Name, value})
+		}
 	}
 	item, err := newItem(p, relation.SQL, alias, table, node.Alias)
 	if err != nil {

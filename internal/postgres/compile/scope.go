@@ -25,6 +25,7 @@ func (c *column) is(other *column) bool {
 type source struct {
 	schema, name string // The schema is "" if the name is an alias.
 	columns      []*column
+	hidden       []*column // see RelationColumn.IsHidden
 
 	isScalar bool // It is a function with one column, for which its name also stands.
 
@@ -104,7 +105,7 @@ func (s *scope) find(parts []string) (*column, *scope, error) {
 				if source == nil {
 					continue
 				}
-				candidates = source.columns
+				candidates = slices.Concat(source.columns, source.hidden)
 			}
 
 			found := named(candidates, name, ignoresCase)

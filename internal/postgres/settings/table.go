@@ -33,6 +33,7 @@ var table = []setting{
 	{"client_encoding", "UTF8", true, clientEncoding},
 	{"client_min_messages", "notice", false, anything},
 	{"DateStyle", "ISO, MDY", true, only("ISO, MDY", "iso", "iso,mdy", "iso, ymd", "iso, dmy")},
+	{"default_table_access_method", "iceberg", false, nil},
 	{"default_transaction_isolation", "read committed", false, isolation},
 	// This is off, because clients that look for a primary would otherwise refuse the server.
 	{"default_transaction_read_only", "off", true, anything},

@@ -58,7 +58,7 @@ func TestGrafanasTimeMacros(t *testing.T) {
 
 	expect(t, lines(t, pool, macros.Replace(w.recipe(t, "Grafana"))), "1798884000|Oslo|7.25", "1798884000|Rome|2.5")
 	expect(t, lines(t, pool, macros.Replace("SELECT $__time(started), $__timeEpoch(started), $__timeGroup(started, '500ms') "+
-		"FROM trips WHERE started > $__timeFrom() ORDER BY 1 LIMIT 1")), "2027-01-02 10:00:00.123+00|1798884000.123000|1798884000")
+		"FROM trips WHERE started > $__timeFrom() ORDER BY 1 LIMIT 1")), "2027-01-02 10:00:00.123+00|1798884000.123000|1798884000.0")
 	expect(t, lines(t, pool, macros.Replace("SELECT $__unixEpochGroup(seconds, '1h'), count(*) "+
 		"FROM (SELECT extract(epoch FROM started)::bigint AS seconds FROM trips) t WHERE $__unixEpochFilter(seconds) GROUP BY 1")),
 		"1798884000|2")

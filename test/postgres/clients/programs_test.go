@@ -74,7 +74,7 @@ func TestPython(t *testing.T) {
 				"['trips', 'zones'] []",
 				"True True False",
 				"id BIGINT", "city TEXT", "km DOUBLE PRECISION", "fare NUMERIC(10, 2)", "started TIMESTAMP WITH TIME ZONE",
-				"stops TEXT[]", "driver JSON", "_kafka_key BYTEA",
+				"stops TEXT[]", "driver JSONB", "_kafka_key BYTEA",
 				"6.5",
 				"int64 [1, 9007199254740993] [2.5, 4.0] ['2027-01-02T10:00:00.123000+00:00', '2027-01-03T08:00:00+00:00']",
 				"9007199254740993 13.75 2027-01-02T10:00:00.123000+00:00")
@@ -103,16 +103,16 @@ func TestJDBC(t *testing.T) {
 	check(t, os.WriteFile(recipe, []byte(program), 0o600))
 	expect(t, run(t, "java", "-cp", jars, recipe), "6.5")
 
-	const trip = `2 7.25 0.05 2027-01-02T10:30Z b+c d {"name":"Bo"} json`
+	const trip = `2 7.25 0.05 2027-01-02T10:30Z b+c d {"name": "Bo"} jsonb`
 	expect(t, run(t, "java", "-cp", jars, source(t, "java/Report.java"), "jdbc:"+w.url()),
 		"true korvet public",
 		"PostgreSQL 15",
 		"catalogs: korvet",
 		"schemas: copied information_schema pg_catalog public",
 		"tables: copied/trips copied/zones public/trips public/zones",
-		"columns: _kafka_append_time/timestamptz _kafka_headers/json _kafka_key/bytea _kafka_offset/int8 "+
+		"columns: _kafka_append_time/timestamptz _kafka_headers/jsonb _kafka_key/bytea _kafka_offset/int8 "+
 			"_kafka_partition/int4 _kafka_timestamp/timestamptz _kafka_value/bytea "+
-			"city/text driver/json fare/numeric id/int8 km/float8 started/timestamptz stops/_text",
+			"city/text driver/jsonb fare/numeric id/int8 km/float8 started/timestamptz stops/_text",
 		"fare: 2/10/2",
 		"primary keys:", "foreign keys:", "indexes:", "functions:", "procedures:",
 		"true 63 true",

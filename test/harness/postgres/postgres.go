@@ -62,7 +62,8 @@ func Prepare(home, dir string, port int) (Server, *exec.Cmd, error) {
 		cmd.SysProcAttr = attributes
 		return cmd
 	}
-	initdb := command("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--no-locale")
+	initdb := command("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--no-locale",
+		"--lc-ctype=C.UTF-8")
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return Server{}, nil, fmt.Errorf("initdb: %w\n%s", err, out)
 	}

@@ -55,16 +55,16 @@ func matches(flags string) Emitter {
 			return "", err
 		}
 		e, err := translateRegexp(pattern, flags, true)
-		return fmt.Sprintf("regexp_matches(%s, %s)", e.subject(c.Args[0].SQL), c.Quote(e.source)), err
+		return fmt.Sprintf("regexp_matches(%s, %s)", c.subject(e, c.Args[0].SQL), c.Quote(e.source)), err
 	}
 }
 
 // subject fails for a text in which RE2 would see other words than PostgreSQL does.
-func (e expression) subject(text string) string {
+func (c *Call) subject(e expression, text string) string {
 	if !e.hasEdges {
 		return text
 	}
-	return Expand(Check(`regexp_matches(regexp_replace($1, '[[:ascii:]]+', '', 'g'), '[`+wordCharacters+`]')`, sqlstate.FeatureNotSupported,
+	return Expand(Check(`regexp_matches(regexp_replace($1, '[[:ascii:]]+', '', 'g'), `+c.Quote("["+wordCharacters+"]")+`)`, sqlstate.FeatureNotSupported,
 		"korvet does not support these edges of words in a text with letters that are not ASCII", "$1"), text)
 }
 
@@ -106,7 +106,7 @@ func (c *Call) flaggedFinder(i int, allowsGlobal, usesGroups bool) (_ expression
 
 // all returns the list of a group's text in each match. The group 0 is the whole match.
 func (c *Call) all(e expression, text string, group int) string {
-	return fmt.Sprintf("regexp_extract_all(%s, %s, %d)", e.subject(text), c.Quote(e.source), group)
+	return fmt.Sprintf("regexp_extract_all(%s, %s, %d)", c.subject(e, text), c.Quote(e.source), group)
 }
 
 func firstGroup(c *Call) (string, error) {
@@ -189,7 +189,7 @@ func regexpReplace(c *Call) (string, error) {
 	if isGlobal && e.mayMatchAfterMatch() && (constant == nil || *constant != "") {
 		return "", Unsupported("replacing all matches of a pattern that may match the empty text").WithHint("Use + instead of *.")
 	}
-	return fmt.Sprintf("regexp_replace(%s, %s, %s, %s)", e.subject(c.Args[0].SQL), c.Quote(e.source), replacement, options), nil
+	return fmt.Sprintf("regexp_replace(%s, %s, %s, %s)", c.subject(e, c.Args[0].SQL), c.Quote(e.source), replacement, options), nil
 }
 
 // mayMatchAfterMatch reports whether an empty match may touch the end of another. RE2 would not replace it.
@@ -206,7 +206,7 @@ func regexpSplit(c *Call) (string, error) {
 		return "", err
 	}
 
-	text := e.subject(c.Args[0].SQL)
+	text := c.subject(e, c.Args[0].SQL)
 	if shortestMatch(e.tree) > 0 {
 		return fmt.Sprintf("string_split(regexp_replace(%s, %s, chr(0), 'g'), chr(0))", text, c.Quote(e.source)), nil
 	}

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
@@ -59,10 +61,38 @@ var (
 	characterCode   = regexp.MustCompile(`^(?:x([[:xdigit:]]+)|u([[:xdigit:]]{4})|U([[:xdigit:]]{8}))`)
 )
 
+// wordCharacters are the letters and digits of the locale C.UTF-8, to stand in brackets. The vowel signs of some scripts count.
+var wordCharacters = `\pL\p{Nd}\p{Nl}` + beyondASCII(unicode.Other_Alphabetic)
+
+// beyondASCII returns a table's characters that are not ASCII, to stand in brackets.
+func beyondASCII(table *unicode.RangeTable) string {
+	ranges := slices.Clone(table.R32)
+	for _, r := range table.R16 {
+		ranges = append(ranges, unicode.Range32{Lo: uint32(r.Lo), Hi: uint32(r.Hi), Stride: uint32(r.Stride)})
+	}
+
+	var members []rune
+	for _, r := range ranges {
+		switch {
+		case r.Lo < utf8.RuneSelf:
+		case r.Stride == 1:
+			members = append(members, rune(r.Lo), '-', rune(r.Hi))
+		default:
+			for char := r.Lo; char <= r.Hi; char += r.Stride {
+				members = append(members, rune(char))
+			}
+		}
+	}
+	return string(members)
+}
+
 // classes have the characters of the locale C.UTF-8.
 var classes = map[string]string{
-	"alpha": `\pL\p{Nl}`, "digit": `0-9`, "alnum": wordCharacters, "word": wordCharacters + "_", "xdigit": `0-9A-Fa-f`,
-	"upper": `\p{Lu}\p{Lt}`, "lower": `\p{Ll}\x{aa}\x{ba}`, "blank": ` \t`, "ascii": `\x00-\x7f`, "cntrl": `\x00-\x1f\x7f-\x9f`,
+	"alpha": `\pL\p{Nl}` + beyondASCII(unicode.Other_Alphabetic) + beyondASCII(unicode.Nd),
+	"upper": `\p{Lu}\p{Lt}` + beyondASCII(unicode.Other_Uppercase),
+	"lower": `\p{Ll}\x{1c5}\x{1c8}\x{1cb}\x{1f2}` + beyondASCII(unicode.Other_Lowercase),
+	"alnum": wordCharacters, "word": wordCharacters + "_", "digit": `0-9`, "xdigit": `0-9A-Fa-f`,
+	"blank": ` \t`, "ascii": `\x00-\x7f`, "cntrl": `\x00-\x1f\x7f-\x9f`,
 	"space": `\t-\r \x{1680}\x{2000}-\x{2006}\x{2008}-\x{200a}\x{2028}\x{2029}\x{205f}\x{3000}`,
 	"punct": `\pP\pS\p{No}\p{Cf}\x{a0}\x{2007}\x{202f}\x{300}-\x{344}\x{fe00}-\x{fe0f}`,
 	"print": `\pL\pM\pN\pP\pS\p{Zs}\p{Cf}\p{Co}`,
@@ -222,7 +252,7 @@ var (
 
 // edge translates the edge of a word. At the ends of a test, the character beside the word can stand for it.
 func (r *regexpReader) edge(before string) string {
-	const other = `[^` + wordCharacters + `_]`
+	other := `[^` + wordCharacters + `_]`
 	switch {
 	case r.isTest && before == "" && wordFollows.MatchString(r.rest):
 		return `(?:^|` + other + `)`

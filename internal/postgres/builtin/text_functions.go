@@ -21,13 +21,14 @@ func upper(text string) string {
 	return Expand("CASE WHEN contains($1, 'ß') THEN "+pieces+" ELSE upper($1) END", text)
 }
 
-// wordCharacters are the letters and digits of the locale C.UTF-8, for a class in a regular expression.
-const wordCharacters = `\pL\p{Nd}\p{Nl}`
+func initcap(c *Call) (string, error) {
+	const capitalized = `CASE WHEN word ^@ 'ß' THEN 'ß' ELSE upper(word[1]) END || lower(word[2:])`
+	words := "regexp_extract_all($1, " + c.Quote("["+wordCharacters+"]+|(?s:.)") + ")"
+	return strictly(joined("list_transform("+words+", lambda word: "+capitalized+")", "''"))(c)
+}
 
 func textFunctions() []Entry {
 	position := SQL("CAST(strpos($1, $2) AS INTEGER)")
-	words := `regexp_extract_all($1, '[` + wordCharacters + `]+|[^` + wordCharacters + `]+')`
-	capitalized := `CASE WHEN word ^@ 'ß' THEN 'ß' ELSE upper(word[1]) END || lower(word[2:])`
 	return slices.Concat(
 		forEach("length char_length character_length",
 			Entry{"T(text) int4", exactly("length($1)")},
@@ -42,7 +43,7 @@ func textFunctions() []Entry {
 			{"bit_length(text) int4", exactly("8 * strlen($1)")},
 			{"lower(text) text", SQL("lower($1)")},
 			{"upper(text) text", func(c *Call) (string, error) { return upper(c.Args[0].SQL), nil }},
-			{"initcap(text) text", strictly(joined("list_transform("+words+", lambda word: "+capitalized+")", "''"))},
+			{"initcap(text) text", initcap},
 
 			{"btrim(text) text", SQL("trim($1, ' ')")},
 			{"ltrim(text) text", SQL("ltrim($1, ' ')")},

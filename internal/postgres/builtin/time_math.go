@@ -3,7 +3,6 @@ package builtin
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
@@ -296,7 +295,6 @@ func makeTimestamp(c *Call) (string, error) {
 	if *name.Constant == "" || (*name.Constant)[0] >= '0' && (*name.Constant)[0] <= '9' {
 		return "", sqlstate.New(sqlstate.InvalidParameterValue, "time zone %.200q not recognized", *name.Constant)
 	}
-	var location *time.Location
 	location, err := c.readZone(*name.Constant)
 	if err != nil {
 		return "", err

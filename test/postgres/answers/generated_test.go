@@ -178,18 +178,7 @@ func (j *judge) narrow(tr trial) asked {
 	for i, column := range tr.columns {
 		tr.columns[i].cells = [rowCount]string(slices.Repeat(column.cells[:1], rowCount))
 	}
-	if again := j.ask(j.theirs, queryOf(tr)); again.err == nil || !j.hasFailingPart(tr) {
-		return asked{tr, again}
-	}
-	return j.narrow(trial{expression: tr.parts[0], shape: eachRow})
-}
-
-// hasFailingPart reports whether PostgreSQL fails for an operand, with the columns of the whole.
-func (j *judge) hasFailingPart(tr trial) bool {
-	return slices.ContainsFunc(tr.parts, func(part expression) bool {
-		part.columns = tr.columns
-		return j.ask(j.theirs, queryOf(trial{expression: part, shape: eachRow})).err != nil
-	})
+	return asked{tr, j.ask(j.theirs, queryOf(tr))}
 }
 
 // judge asks the port for several trials at once, and for fewer if that fails.

@@ -54,7 +54,7 @@ func (s source) hintFor(f *builtin.Function, i int, t types.Type) hint {
 	case is("~~ ~~* !~~ !~~* like_escape") && i == 1 && !is("like_escape"), is("like_escape") && i == 0:
 		return hint{text: func() string { return s.some(4, `%|%|%|_|a|b|A|c|é|\%|\_|\\|\a|#`, "") }}
 	case is("similar_to_escape") && i == 0, is("substring") && isText && i == 1:
-		return constants(`%|a%|_b_|(a|b)%|%[0-9]+%|%#"b_#"%|a#"%#"c|[[:alpha:]]*|a.c|\%|#"a+#"%|[%_]`)
+		return constants(`%|a%|_b_|(ab)?%|%[0-9]+%|%#"b_#"%|a#"%#"c|[[:alpha:]]*|a.c|\%|#"a+#"%|[%_]`)
 	case is("like_escape similar_to_escape substring") && isText && i > 0:
 		return constants(`#|#|\|`)
 

@@ -36,7 +36,9 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 
 	now := time.Now().Truncate(time.Microsecond)
 	c.transaction.began = cmp.Or(c.transaction.began, now)
-	env := &builtin.Env{Zone: c.settings.Zone(), TransactionStart: c.transaction.began, StatementStart: now}
+	env := &builtin.Env{
+		Zone: c.settings.Zone(), IntervalStyle: c.settings.IntervalStyle(), TransactionStart: c.transaction.began, StatementStart: now,
+	}
 	about := catalog.Session{Database: c.server.opt.Database, User: c.user, ProcessID: int32(c.key.ProcessID), Settings: c.settings}
 	relations := c.server.catalog.Read(ctx, about, env, catalog.Statement{Tree: parsed.Tree, Parameters: parameters, Use: use})
 	compiled, err := parsed.Compile(env, relations, parameters)

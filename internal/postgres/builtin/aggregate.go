@@ -116,8 +116,8 @@ func aggregates() []Entry {
 			{"aggregate sum(int2) int8", aggregate("sum")},
 			{"aggregate sum(int4) int8", aggregate("sum")},
 			{"aggregate sum(int8) numeric(38,0)", aggregate("sum")},
-			{"aggregate sum(float4) float4", aggregate("sum")},
-			{"aggregate sum(float8) float8", aggregate("sum")},
+			{"aggregate sum(float4) float4", sumFloats},
+			{"aggregate sum(float8) float8", sumFloats},
 			{"aggregate sum(numeric) numeric", func(c *Call) (string, error) { return c.Return(c.sum()) }},
 			{"aggregate sum(interval) interval", func(c *Call) (string, error) { return c.Return(c.sum()) }},
 			{"aggregate avg(interval) interval", average},
@@ -137,7 +137,7 @@ func aggregates() []Entry {
 			Entry{"ordered percentile_cont(float8[], T) T[]", percentile(true)},
 		),
 		forEach("int2 int4 int8 numeric", Entry{"aggregate avg(T) numeric", average}),
-		forEach("float4 float8", Entry{"aggregate avg(T) float8", aggregate("avg")}),
+		forEach("float4 float8", Entry{"aggregate avg(T) float8", averageFloats}),
 		forEach("int2 int4 int8",
 			Entry{"aggregate bit_and(T) T", aggregate("bit_and")},
 			Entry{"aggregate bit_or(T) T", aggregate("bit_or")},
@@ -145,6 +145,24 @@ func aggregates() []Entry {
 		),
 		forEach(ordered, Entry{"aggregate min(T) T", extreme("min")}, Entry{"aggregate max(T) T", extreme("max")}),
 	)
+}
+
+// largest returns the greatest magnitude of an argument. NaN is greater than all others.
+func (c *Call) largest(i int) string {
+	clauses := c.Clauses.unordered()
+	clauses.IsDistinct = false
+	return clauses.call("max", "abs("+c.Args[i].SQL+")")
+}
+
+// maxSquared is the size from which PostgreSQL's sum of squares may overflow, which it keeps even for an average.
+const maxSquared = "1e150"
+
+func sumFloats(c *Call) (string, error) {
+	return Expand(checkOverflow("isinf($1) AND isfinite($2)", c.toResult("$1")), c.Aggregate("sum", "$1"), c.largest(0)), nil
+}
+
+func averageFloats(c *Call) (string, error) {
+	return Expand(checkOverflow("CAST($2 AS DOUBLE) > "+maxSquared+" AND isfinite($2)", "$1"), c.Aggregate("avg", "$1"), c.largest(0)), nil
 }
 
 func count(c *Call) (string, error) {
@@ -296,7 +314,10 @@ func windowFunctions() (entries []Entry) {
 		{"window cume_dist() float8", aggregate("cume_dist")},
 		{"window first_value(anyelement) anyelement", aggregate("first_value")},
 		{"window last_value(anyelement) anyelement", aggregate("last_value")},
-		{"window ntile(int4) int4", func(c *Call) (string, error) { return c.toResult(c.Aggregate("ntile", positive("$1", "22014"))), nil }},
+		{"window ntile(int4) int4", func(c *Call) (string, error) {
+			_, err := c.ConstantArg(0, "count") // PostgreSQL takes that of a partition's first row, and DuckDB each row's own.
+			return c.toResult(c.Aggregate("ntile", positive("$1", "22014"))), err
+		}},
 		{"window nth_value(anyelement, int4) anyelement", func(c *Call) (string, error) {
 			return c.Aggregate("nth_value", "$1", positive("$2", "22016")), nil
 		}},

@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
@@ -10,6 +11,7 @@ import (
 func init() {
 	register(integers)
 	register(floats)
+	register(anglesInDegrees)
 }
 
 // integers relies on DuckDB to fail where a result overflows.
@@ -145,9 +147,6 @@ func floats() (entries []Entry) {
 		Check("$1 < 0 AND floor($2) <> $2", sqlstate.InvalidPower, "a negative number raised to a non-integer power yields a complex result",
 			checkOverflow("isinf(pow($1, $2)) AND isfinite($1) AND isfinite($2)",
 				checkUnderflow("pow($1, $2) = 0 AND $1 <> 0 AND isfinite($1) AND isfinite($2)", "pow($1, $2)")))))
-	within := func(isOutside, call string) Emitter {
-		return SQL("CASE WHEN isnan($1) THEN $1 ELSE " + Check(isOutside, sqlstate.NumericValueOutOfRange, "input is out of range", call) + " END")
-	}
 
 	return append(entries, []Entry{
 		{"round(float8) float8", SQL("CASE WHEN abs($1 - trunc($1)) = 0.5e0 THEN 2 * round($1 / 2) ELSE round($1) END")},
@@ -187,6 +186,51 @@ func floats() (entries []Entry) {
 		{"tanh(float8) float8", SQL("tanh($1)")},
 		{"asinh(float8) float8", SQL("asinh($1)")},
 		{"acosh(float8) float8", within("$1 < 1", "acosh($1)")},
-		{"atanh(float8) float8", within("abs($1) > 1", "atanh($1)")},
+		{"atanh(float8) float8", within("abs($1) > 1", "CASE WHEN $1 = -1 THEN -atanh(1e0) ELSE atanh($1) END")},
 	}...)
+}
+
+// anglesInDegrees scales each result by that for 30, 45 or 60 degrees, so that it is exact for these, as in PostgreSQL.
+func anglesInDegrees() []Entry {
+	const (
+		radian = "0.0174532925199432957692e0"
+		// These take an angle in the first quadrant, or a number from 0 to 1.
+		sineTo30   = "sin(# * " + radian + ") / sin(30 * " + radian + ") / 2"
+		cosineTo60 = "1 - (1 - cos(# * " + radian + ")) / (1 - cos(60 * " + radian + ")) / 2"
+		arcSine    = "CASE WHEN abs($1) <= 0.5e0 THEN asin(abs($1)) / asin(0.5e0) * 30 ELSE 90 - acos(abs($1)) / acos(0.5e0) * 60 END"
+	)
+	of := func(template, angle string) string { return strings.ReplaceAll(template, "#", angle) }
+	sine := "CASE WHEN $1 <= 30 THEN " + of(sineTo30, "$1") + " ELSE " + of(cosineTo60, "(90 - $1)") + " END"
+	cosine := "CASE WHEN $1 <= 60 THEN " + of(cosineTo60, "$1") + " ELSE " + of(sineTo30, "(90 - $1)") + " END"
+
+	reduced := func(inFirstQuadrant, isNegative string) Emitter {
+		return func(c *Call) (string, error) {
+			angle := c.Expand(checkInput("isinf($1)", "$1 % 360"))
+			return Let(func(v ...string) string {
+				half := Expand("least(abs($1), 360 - abs($1))", v[0])
+				size := Expand(inFirstQuadrant, Expand("least($1, 180 - $1)", half))
+				return Expand("CASE WHEN isnan($1) THEN $1 WHEN $1 = 0 THEN $3 * CASE WHEN signbit($1) AND $3 = 0 THEN -1 ELSE 1 END WHEN "+
+					isNegative+" THEN -$3 ELSE $3 END", v[0], half, size)
+			}, angle), nil
+		}
+	}
+
+	return []Entry{
+		{"sind(float8) float8", reduced(sine, "($1 < 0) <> (abs($1) > 180)")},
+		{"cosd(float8) float8", reduced(cosine, "$2 > 90")},
+		{"asind(float8) float8", within("abs($1) > 1", "CASE WHEN signbit($1) THEN -1 ELSE 1 END * "+arcSine)},
+		{"acosd(float8) float8", within("abs($1) > 1", "CASE WHEN $1 < 0 THEN 90 + "+arcSine+" WHEN $1 <= 0.5e0 THEN 90 - "+arcSine+
+			" ELSE acos($1) / acos(0.5e0) * 60 END")},
+		{"atand(float8) float8", SQL("atan($1) / atan(1e0) * 45")},
+		{"atan2d(float8, float8) float8", SQL("atan2($1, $2) / atan(1e0) * 45")},
+	}
+}
+
+// within returns the emitter for a function that fails outside of its domain, and keeps NaN.
+func within(isOutside, call string) Emitter {
+	return SQL("CASE WHEN isnan($1) THEN $1 ELSE " + checkInput(isOutside, call) + " END")
+}
+
+func checkInput(isOutside, body string) string {
+	return Check(isOutside, sqlstate.NumericValueOutOfRange, "input is out of range", body)
 }

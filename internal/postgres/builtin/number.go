@@ -53,8 +53,10 @@ func numberCasts() []CastEntry {
 			c.Result.Decimal = decimalOf(c.Args[0].Type)
 			return plain(c)
 		}},
-		{"int2 int4 int8", "oid", Implicit, plain},
-		{"oid", "int4 int8", Assignment, plain},
+		{"int2 int4", "oid", Implicit, exactly("CAST($1 AS BIGINT) & 4294967295")},
+		{"int8", "oid", Implicit, plain},
+		{"oid", "int4", Assignment, exactly("(CAST($1 AS BIGINT) + 2147483648 & 4294967295) - 2147483648")},
+		{"oid", "int8", Assignment, plain},
 		{"int4", "bool", Explicit, SQL("$1 <> 0")},
 		{"bool", "int4", Explicit, plain},
 		{"bool", "text varchar bpchar", Assignment, SQL("CAST($1 AS VARCHAR)")},
@@ -149,8 +151,8 @@ func parseFloat(c *Call) (string, error) {
 // exponent from other sizes on.
 func printFloat(digits int) Emitter {
 	return func(c *Call) (string, error) {
-		return Let(func(v ...string) string {
-			number := Expand(`CAST($1 AS VARCHAR)`, v[0])
+		layOut := func(v ...string) string {
+			number := v[1]
 			mantissa := Expand(`split_part(ltrim($1, '-'), 'e', 1)`, number)
 			power := Expand(significant+` - `+scaleOf+` - 1 + CAST(coalesce(nullif(split_part($2, 'e', 2), ''), '0') AS INTEGER)`, mantissa, number)
 			finite := Let(func(p ...string) string {
@@ -160,8 +162,30 @@ func printFloat(digits int) Emitter {
 			}, Expand(`trim(`+digitsOf+`, '0')`, mantissa), power)
 			return Expand(`CASE WHEN isnan($1) THEN 'NaN' ELSE CASE WHEN signbit($1) THEN '-' ELSE '' END ||
 				CASE WHEN isinf($1) THEN 'Infinity' WHEN $1 = 0 THEN '0' ELSE $2 END END`, v[0], finite)
+		}
+		return Let(func(v ...string) string {
+			return Let(layOut, v[0], shortestDigits(Value{SQL: v[0], Type: c.Args[0].Type}))
 		}, c.Args[0].SQL), nil
 	}
+}
+
+// shortestDigits returns the shortest text that is read as a float, and does not lie halfway to the next one. DuckDB's
+// own text is that, but for large whole numbers.
+func shortestDigits(float Value) string {
+	limit := 1 << 53
+	if float.Type.Is(types.Float4) {
+		limit = 1 << 24
+	}
+
+	const digits = `replace(split_part(text, 'e', 1), '.', '')`
+	reads := func(step, fraction string) string {
+		return fmt.Sprintf(`TRY_CAST((CAST(%s AS BIGINT) + %s) || '.%s' || 'e' || (CAST(split_part(text, 'e', 2) AS INTEGER) + 1 - length(%[1]s))
+			AS %[4]s) = abs($1)`, digits, step, fraction, float.Type.DuckDB())
+	}
+	isInside := reads("0", "00000000000000000000001") + " AND " + reads("-1", "99999999999999999999999")
+	texts := `list_transform(range(17), lambda n: printf('%.' || n || 'e', abs(CAST($1 AS DOUBLE))))`
+	return Expand(fmt.Sprintf(`CASE WHEN abs($1) >= %d AND isfinite($1) THEN list_filter(%s, lambda text: %s)[1] ELSE CAST($1 AS VARCHAR) END`,
+		limit, texts, isInside), float.SQL)
 }
 
 var (

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -188,12 +189,7 @@ func widthBucket(c *Call) (string, error) {
 		high := v[2]
 		count := v[3]
 
-		var inside Value
-		if operand.Type.Is(types.Numeric) {
-			inside = c.Apply("div", c.Apply("*", c.Apply("-", operand, low), count), c.Apply("-", high, low))
-		} else {
-			inside = c.Apply("trunc", c.Apply("/", c.Apply("*", count, c.Apply("-", operand, low)), c.Apply("-", high, low)))
-		}
+		inside := c.Apply("trunc", c.Apply("/", c.Apply("*", count, c.Apply("-", operand, low)), c.Apply("-", high, low)))
 
 		const template = `CASE WHEN $1 IS NULL OR $2 IS NULL OR $3 IS NULL OR $4 IS NULL THEN NULL
 			WHEN CASE WHEN $2 < $3 THEN $1 < $2 ELSE $1 > $2 END THEN 0
@@ -229,10 +225,32 @@ func byFloats(name string, scale func(result string, numbers ...string) string) 
 				}
 				return Let(func(result ...string) string {
 					return approximate(result[0], leastScale(scale(result[0], v...), v...))
-				}, c.Apply(name, floats...).SQL)
+				}, c.refined(name, floats, v))
 			}, numbers...)
 		})(c)
 	}
+}
+
+// corrections say how a result $1 changes if its operands $2 and $4 grow by the tiny $3 and $5.
+var corrections = map[string]string{
+	"exp":   "$1 * (1 + $3)",
+	"ln":    "$1 + $3 / $2",
+	"log":   "$1 + $3 / $2 / ln(10e0)",
+	"power": "CASE WHEN $2 = 0 THEN $1 ELSE $1 * exp($4 * $3 / $2 + ln(abs($2)) * $5) END",
+}
+
+// lostDigits is the difference between a number and the double that is nearest to it, or 0 for a very large or small one.
+const lostDigits = `coalesce(CASE WHEN abs(CAST($1 AS DOUBLE)) > 1e-10 THEN
+	CAST(TRY_CAST($1 AS DECIMAL(38,32)) - TRY_CAST(printf('%.32f', CAST($1 AS DOUBLE)) AS DECIMAL(38,32)) AS DOUBLE) END, 0e0)`
+
+// refined applies a function to the doubles that are nearest to some numbers, and corrects for what these have lost.
+// Otherwise ln(1.0000001) or 1.05 ^ 360 would have fewer than 15 right digits.
+func (c *Call) refined(name string, floats []Value, numbers []string) string {
+	args := []string{c.Apply(name, floats...).SQL}
+	for i, float := range floats {
+		args = append(args, float.SQL, Expand(lostDigits, numbers[i]))
+	}
+	return Expand(cmp.Or(corrections[name], "$1"), args...)
 }
 
 func leastScale(scale string, numbers ...string) string {
@@ -244,8 +262,8 @@ func leastScale(scale string, numbers ...string) string {
 
 // logarithmWeight is PostgreSQL's estimate of the position of the first digit of a natural logarithm.
 func logarithmWeight(number string) string {
-	return Expand(`CASE WHEN $1 <= 0 OR $1 = 1 THEN 0 WHEN $1 BETWEEN 0.9e0 AND 1.1e0 THEN CAST(floor(log10(abs($1 - 1)) + 1e-9) AS INTEGER)
-		ELSE CAST(trunc(log10(abs(ln($1)))) AS INTEGER) END`, "CAST("+number+" AS DOUBLE)")
+	return Expand(`CASE WHEN $1 <= 0 OR $2 = 0 THEN 0 WHEN $1 BETWEEN 0.9e0 AND 1.1e0 THEN CAST(floor(log10(abs($2)) + 1e-9) AS INTEGER)
+		ELSE CAST(trunc(log10(abs(ln($1)))) AS INTEGER) END`, "CAST("+number+" AS DOUBLE)", Expand("CAST($1 AS DOUBLE) - 1 + "+lostDigits, number))
 }
 
 func commonLogarithmScale(_ string, v ...string) string { return "16 - " + logarithmWeight(v[0]) }
@@ -254,7 +272,8 @@ func logarithm(c *Call) (string, error) {
 	return rounded(func(numbers ...string) string {
 		return Let(func(v ...string) string {
 			natural := func(number string) Value {
-				return c.Apply("ln", Value{SQL: "CAST(" + number + " AS DOUBLE)", Type: types.Float8})
+				float := Value{SQL: "CAST(" + number + " AS DOUBLE)", Type: types.Float8}
+				return Value{SQL: c.refined("ln", []Value{float}, []string{number}), Type: types.Float8}
 			}
 			scale := "16 - " + logarithmWeight(v[1]) + " + " + logarithmWeight(v[0])
 			return approximate(c.Apply("/", natural(v[1]), natural(v[0])).SQL, leastScale(scale, v...))

@@ -30,11 +30,13 @@ func regexps() []Entry {
 		optional(1, "regexp_match(text, text, text) text[]", regexpMatches),
 		optional(1, "set regexp_matches(text, text, text) text[]", regexpMatches),
 		optional(1, "regexp_replace(text, text, text, text) text", regexpReplace),
+		optional(2, "regexp_replace(text, text, text, int4, int4, text) text", regexpReplaceFromStart),
 		optional(1, "regexp_split_to_array(text, text, text) text[]", regexpSplit),
 		optional(1, "set regexp_split_to_table(text, text, text) text", regexpSplit),
 		optional(2, "regexp_count(text, text, int4, text) int4", regexpCount),
 		optional(4, "regexp_substr(text, text, int4, int4, text, int4) text", regexpSubstring),
 		[]Entry{
+			{"regexp_instr(text, text) int4", regexpPosition},
 			{"substring(text, text) text", firstGroup},
 			{"substring(text, text, text) text", similarSubstring},
 		})
@@ -190,6 +192,38 @@ func regexpReplace(c *Call) (string, error) {
 		return "", Unsupported("replacing all matches of a pattern that may match the empty text").WithHint("Use + instead of *.")
 	}
 	return fmt.Sprintf("regexp_replace(%s, %s, %s, %s)", c.subject(e, c.Args[0].SQL), c.Quote(e.source), replacement, options), nil
+}
+
+// regexpReplaceFromStart takes the start 1, and the count 1 for the first match or 0 for all.
+func regexpReplaceFromStart(c *Call) (string, error) {
+	flags, err := c.flagsArg(5)
+	if err != nil {
+		return "", err
+	}
+
+	count := 1
+	if len(c.Args) > 4 {
+		count = c.numberArg(4, 0)
+	}
+	if c.numberArg(3, 1) > 1 || count > 1 {
+		return "", Unsupported("regexp_replace of a later match, or from a later start")
+	}
+
+	flags = strings.ReplaceAll(flags, "g", "") + strings.Repeat("g", 1-max(count, 0))
+	c.Args = append(c.Args[:3], Value{Constant: &flags})
+	return regexpReplace(c)
+}
+
+func regexpPosition(c *Call) (string, error) {
+	pattern, err := c.ConstantArg(1, "pattern")
+	if err != nil {
+		return "", err
+	}
+	e, err := translateRegexp(pattern, "", false)
+	return Let(func(text ...string) string {
+		before := fmt.Sprintf("regexp_extract_all(%s, %s, 1)[1]", text[0], c.Quote(`^((?s:.*?))(?:`+e.source+`)`))
+		return c.toResult("CASE WHEN " + text[0] + " IS NOT NULL THEN coalesce(length(" + before + ") + 1, 0) END")
+	}, c.subject(e, c.Args[0].SQL)), err
 }
 
 // mayMatchAfterMatch reports whether an empty match may touch the end of another. RE2 would not replace it.

@@ -3,6 +3,7 @@ package builtin
 import (
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 )
 
@@ -15,22 +16,34 @@ func statistics() (entries []Entry) {
 		if aliases[name] != "" {
 			standard = aliases[name]
 		}
-		entries = append(entries, forEach("float4 float8", Entry{"aggregate " + name + "(T) float8", aggregate(standard)})...)
+		entries = append(entries, forEach("float4 float8", Entry{"aggregate " + name + "(T) float8", ofModestFloats(aggregate(standard))})...)
 		entries = append(entries, forEach("int2 int4 int8 numeric", Entry{"aggregate " + name + "(T) numeric", exactSpread(standard)})...)
 	}
 
 	// DuckDB gives NaN where a variance is zero, and PostgreSQL NULL.
 	needsSpread := map[string]string{"corr": "$2 <> 0 AND $3 <> 0", "regr_slope": "$2 <> 0", "regr_intercept": "$2 <> 0", "regr_r2": "$2 <> 0"}
 	for name, condition := range needsSpread {
-		entries = append(entries, Entry{"aggregate " + name + "(float8, float8) float8", func(c *Call) (string, error) {
+		entries = append(entries, Entry{"aggregate " + name + "(float8, float8) float8", ofModestFloats(func(c *Call) (string, error) {
 			return Expand("CASE WHEN "+condition+" THEN $1 END",
 				c.Aggregate(name, "$1", "$2"), c.Aggregate("regr_sxx", "$1", "$2"), c.Aggregate("regr_syy", "$1", "$2")), nil
-		}})
+		})})
 	}
 	for name := range strings.FieldsSeq("covar_pop covar_samp regr_avgx regr_avgy regr_sxx regr_sxy regr_syy") {
-		entries = append(entries, Entry{"aggregate " + name + "(float8, float8) float8", aggregate(name)})
+		entries = append(entries, Entry{"aggregate " + name + "(float8, float8) float8", ofModestFloats(aggregate(name))})
 	}
 	return append(entries, Entry{"aggregate regr_count(float8, float8) int8", aggregate("regr_count")})
+}
+
+// ofModestFloats fails for NaN, infinities and numbers whose squares overflow, which DuckDB treats in other ways.
+func ofModestFloats(emit Emitter) Emitter {
+	return func(c *Call) (string, error) {
+		sql, err := emit(c)
+		for i := range c.Args {
+			sql = Check("CAST("+c.largest(i)+" AS DOUBLE) > "+maxSquared, sqlstate.NumericValueOutOfRange,
+				"korvet does not support statistics of NaN, infinities or numbers beyond "+maxSquared, sql)
+		}
+		return sql, err
+	}
 }
 
 // exactSpread computes a variance or a standard deviation from exact sums, as PostgreSQL does.

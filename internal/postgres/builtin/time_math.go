@@ -187,8 +187,8 @@ func age(c *Call) (string, error) {
 	return Let(func(v ...string) string {
 		later := c.local(Value{SQL: Expand("greatest($1, $2)", v...), Type: c.Args[0].Type})
 		earlier := c.local(Value{SQL: Expand("least($1, $2)", v...), Type: c.Args[0].Type})
-		return Expand(checkFinite("compute the age of an infinite timestamp", "CASE WHEN $1 < $2 THEN -$3 WHEN $1 >= $2 THEN $3 END"),
-			v[0], v[1], Expand(difference, later, earlier))
+		signed := Expand("CASE WHEN $1 < $2 THEN -$3 WHEN $1 >= $2 THEN $3 END", v[0], v[1], Expand(difference, later, earlier))
+		return Expand(checkFinite("compute the age of an infinite timestamp", "$3"), v[0], v[1], signed)
 	}, sqlOf(c.Args)...), nil
 }
 

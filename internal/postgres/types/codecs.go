@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"math"
+	"math/big"
 	"strconv"
 	"strings"
 	"time"
@@ -195,7 +196,28 @@ func appendFloat(dst []byte, f float64, bits int) []byte {
 	case math.IsInf(f, -1):
 		return append(dst, "-Infinity"...)
 	case size >= large || (size < small && size != 0):
-		return strconv.AppendFloat(dst, f, 'e', -1, bits)
+		return appendExponential(dst, f, bits)
 	}
 	return strconv.AppendFloat(dst, f, 'f', -1, bits)
+}
+
+// appendExponential never writes digits that lie halfway to the next float, although they would be read as the same.
+// Only those of whole numbers can.
+func appendExponential(dst []byte, f float64, bits int) []byte {
+	text := strconv.FormatFloat(f, 'e', -1, bits)
+	for precision := 1; math.Abs(f) > 1 && isHalfway(text, f, bits); precision++ {
+		if longer := strconv.FormatFloat(f, 'e', precision, bits); len(longer) > len(text) {
+			text = longer
+		}
+	}
+	return append(dst, text...)
+}
+
+func isHalfway(text string, f float64, bits int) bool {
+	exact, _ := new(big.Rat).SetString(text)
+	mirrored := new(big.Rat).Add(exact, exact)
+	mirrored.Sub(mirrored, new(big.Rat).SetFloat64(f))
+
+	next, isFloat := mirrored.Float64()
+	return isFloat && next != f && (bits == 64 || float64(float32(next)) == next)
 }

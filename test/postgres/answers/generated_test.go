@@ -204,7 +204,7 @@ func (j *judge) judge(batch []asked) {
 }
 
 // faultyMessage matches the errors for SQL that the port should never have made.
-var faultyMessage = regexp.MustCompile(`(?i)Binder Error|Parser Error|Catalog Error|INTERNAL|No function matches|syntax error`)
+var faultyMessage = regexp.MustCompile(`(?i)Binder Error|Parser Error|Catalog Error|INTERNAL|No function matches|Referenced (table|column)|syntax error`)
 
 // variableText matches the parts of a message that depend on the values.
 var variableText = regexp.MustCompile(`(?s)["'].*|-?\d[\d.e+-]*`)

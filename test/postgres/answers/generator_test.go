@@ -64,6 +64,7 @@ type generator struct {
 
 	hasTwins  bool
 	onlyTable bool // No leaf is a constant.
+	isLoose   bool // A leaf may have no type, or one that PostgreSQL must convert.
 }
 
 func newGenerator(s source) *generator {
@@ -89,12 +90,14 @@ func isVolatile(f *builtin.Function) bool {
 	return isNamed(f, "random gen_random_uuid now clock_timestamp statement_timestamp transaction_timestamp")
 }
 
+const roundedNumerics = "/ sqrt exp ln log log10 ^ power pow"
+
 func isRounded(f *builtin.Function) bool {
 	switch {
 	case f.Kind != builtin.Scalar:
 		return f.Result.Is(types.Float4, types.Float8, types.Numeric) && !isNamed(f, "min max") && !(f.Name == "sum" && f.Result.Is(types.Numeric))
 	case f.Result.Is(types.Numeric):
-		return isNamed(f, "/ sqrt exp ln log log10 ^ power pow")
+		return isNamed(f, roundedNumerics)
 	}
 	return isNamed(f, "cbrt ||/ log log10 sinh cosh tanh asinh acosh atanh cot")
 }
@@ -108,8 +111,20 @@ func typeSQL(t types.Type) string {
 
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
+// untyped returns a constant as users write it.
+func untyped(text string, prefersNumber bool) string {
+	if prefersNumber && !strings.ContainsAny(text, "NI") {
+		return "(" + text + ")"
+	}
+	return quote(text)
+}
+
 // leaf returns a constant or a column.
 func (g *generator) leaf(t types.Type, h hint) expression {
+	if other := pick(g.source, g.scalars); g.isLoose && h.text == nil && other.Category == t.Category && !other.Is(types.Name, types.OID) {
+		t = other
+	}
+
 	name := typeSQL(t)
 	if h.text == nil {
 		h.text = func() string { return g.value(t.Name, g.hasTwins) }
@@ -124,7 +139,10 @@ func (g *generator) leaf(t types.Type, h hint) expression {
 		return quote(h.text()) + "::" + name
 	}
 
-	if (h.isConstant && !g.onceIn(12)) || (!g.onlyTable && g.onceIn(3)) {
+	if g.isLoose && g.onceIn(2) {
+		return expression{sql: untyped(h.text(), t.Category == 'N' && !g.onceIn(4)), t: t}
+	}
+	if (h.isConstant && !g.onceIn(30)) || (!g.onlyTable && g.onceIn(3)) {
 		return expression{sql: cell(), t: t}
 	}
 	g.columns++
@@ -155,7 +173,7 @@ func (g *generator) operand(t types.Type, depth int) expression {
 		return g.call(pick(g.source, producers), depth-1)
 	}
 
-	if from := pick(g.source, g.scalars); builtin.CanCast(from, t, builtin.Assignment) {
+	if from := pick(g.source, g.scalars); builtin.CanCast(from, t, builtin.Assignment) && !t.Is(types.Name) {
 		return g.cast(from, t, depth-1)
 	}
 	return g.leaf(t, hint{})
@@ -267,6 +285,12 @@ func (g *generator) trialOf(f *builtin.Function, depth int) trial {
 	tr := trial{shape: eachRow, entry: f.Signature}
 
 	switch {
+	case f.Kind == builtin.Scalar && !isVolatile(f) && g.onceIn(5):
+		g.isLoose = true
+		tr.expression = g.call(f, 0)
+		g.isLoose = false
+		tr.isRounded = tr.isRounded || isNamed(f, roundedNumerics)
+		tr.entry = f.Name // It may be any function of this name.
 	case isVolatile(f):
 		tr.expression = combine(types.Bool, "%s IS NOT NULL", g.call(f, 0))
 	case f.Kind == builtin.Scalar:

@@ -44,13 +44,15 @@ func (s source) hintFor(f *builtin.Function, i int, t types.Type) hint {
 		return hint{s.timeTemplate, true}
 
 	case isRegexp && isText && i == 1:
-		return hint{func() string { return s.regexp(2) }, true}
+		return hint{func() string {
+			return pick(s, []string{s.regexp(2), s.regexp(2), s.oneOf(`\w+|(\d+)|(\w)(\w*)|[aeiou]|\s+|,|^.`)})
+		}, true}
 	case is("regexp_replace") && i == 2:
 		return constants(`|X|<\1>|\2\1|[\&]|\\|\q|é`)
 	case isRegexp && isText && i > 1:
-		return constants("|i|g|g|gi|n|x|q|c")
+		return constants("|||i|i|g|gi|n|x|q|c")
 	case isRegexp && t.Is(types.Int4):
-		return constants("1|1|1|2|3|0")
+		return constants("1|1|1|1|1|1|2|3|0")
 	case is("~~ ~~* !~~ !~~* like_escape") && i == 1 && !is("like_escape"), is("like_escape") && i == 0:
 		return hint{text: func() string { return s.some(4, `%|%|%|_|a|b|A|c|é|\%|\_|\\|\a|#`, "") }}
 	case is("similar_to_escape") && i == 0, is("substring") && isText && i == 1:
@@ -85,14 +87,27 @@ func (s source) hintFor(f *builtin.Function, i int, t types.Type) hint {
 		return values("{0}|{1}|{3}|{}|{-1}|{NULL}")
 	case is("array_length array_lower array_upper generate_subscripts") && i == 1:
 		return values("1|1|1|2|0")
-	case is("generate_series repeat lpad rpad factorial ntile nth_value lag lead trim_array get_byte") && t.Category == 'N' && f.Args[i].Is(t),
+	case is("ntile"):
+		return constants("1|2|3|5|0")
+	case is("sind cosd"):
+		return values("0|-0|30|45|60|90|-90|135|180|-180|270|360|400.5|-12.25|NaN|Infinity")
+	case is("generate_series repeat lpad rpad factorial nth_value lag lead trim_array get_byte") && t.Category == 'N' && f.Args[i].Is(t),
 		is("round trunc") && i == 1:
 		return values("0|1|1|2|3|5|-1|-2|20")
+	case f.Kind == builtin.Aggregate && isRounded(f) && t.Is(types.Float4, types.Float8):
+		// Where terms cancel out, all digits depend on the order of the additions.
+		return values("0|1|-1|0.5|1.5|2.5|-2.25|3|7|12.125|" + s.oneOf("100|100|100|100|NaN|Infinity|-Infinity"))
+	case is("width_bucket") && t.Element != nil && s.onceIn(2):
+		return hint{text: func() string { return "{" + quoteElement(s.value(t.Element.Name, true)) + "}" }}
 	case strings.HasPrefix(f.Name, "percentile_") && i == 0 && t.Element == nil:
 		return constants("0|0.25|0.5|0.9|1|2")
 	case strings.HasPrefix(f.Name, "percentile_") && i == 0:
 		return constants("{0.5}|{0,0.25,1}|{}|{0.9,NULL}")
 
+	case is("jsonb_set") && i == 1:
+		return constants("{a}|{a,b}|{x}|{abc,x}|{0}")
+	case t.Name == "jsonpath":
+		return constants(`$|$.a|$.a.b|$.a.b[1].c|$[0]|$[*]|$.*|$[*].a|$."a.b"|$[last]|strict $.a`)
 	case len(f.Args) > 1 && f.Args[0].Is(types.JSON, types.JSONB) && isText:
 		return values("a|a|b|abc|0|1|-1|a.b|")
 	case len(f.Args) > 1 && f.Args[0].Is(types.JSON, types.JSONB) && t.Is(types.Text.Array()):

@@ -25,7 +25,7 @@ var (
 		"text": split("|a|b|abc|ABC|Hello, World| two  words |a,b,,c|it's|50%|a_b|back\\slash|12|x1y22z333|abcabc|aab|" +
 			"Zürich|straße|ÉCOLE élève|日本語|ann@example.com|line\nbreak|\"quoted\"|null|{a}|select"),
 		"bpchar": split("|a|ab  |abc| x|Zü "),
-		"name":   split("|a|abc|ABC|Zürich"),
+		"name":   split("|a|abc|ABC|a_b 1"), // Names have the collation C, whose letters are ASCII.
 		"char":   split("a|r|Z|1|"),
 		"bytea":  split(`|abc|\x00ff|\x5c27|b|\xc3bc|a\\b\001`),
 		"uuid": split("00000000-0000-0000-0000-000000000000|a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11|" +
@@ -48,7 +48,7 @@ var (
 		"int8":   split("9223372036854775807|-9223372036854775808|9007199254740993"),
 		"oid":    split("4294967295"),
 		"float4": split("NaN|Infinity|-Infinity|3.4e38|1e-40|16777216"),
-		"float8": split("NaN|Infinity|-Infinity|1.7e308|5e-324|1e15|1e-5|9007199254740992|-1e100"),
+		"float8": split("NaN|Infinity|-Infinity|1.7e308|5e-324|1e15|1e23|1e-5|9007199254740992|-1e100"),
 		"numeric": split("99999999999999999999|0.00000000000000000001|-123456789012345678.123456789|1e30|9223372036854775807.5|" +
 			"0.99999999999999999"),
 		"text":        split("e\u0301|İıǅſ|😀 ok|\t\u00a0|$1|ΣΑΣ"),
@@ -128,12 +128,16 @@ func (s source) value(typeName string, hasTwins bool) string {
 func (s source) array(element func() string) string {
 	elements := make([]string, s.IntN(5))
 	for i := range elements {
-		elements[i] = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(element()) + `"`
+		elements[i] = quoteElement(element())
 		if s.onceIn(8) {
 			elements[i] = "NULL"
 		}
 	}
 	return "{" + strings.Join(elements, ",") + "}"
+}
+
+func quoteElement(text string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 
 func (s source) moment() time.Time {

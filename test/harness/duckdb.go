@@ -30,8 +30,9 @@ func InstalledDuckDB(t testing.TB) string {
 	return filepath.Join(install(t, "readers", "cli"), "duckdb")
 }
 
-// TPCHExtension installs DuckDB's generator of TPC-H's data and queries, and returns the path of its file.
-func TPCHExtension(t testing.TB) string {
+// TPCExtension installs DuckDB's generator of a benchmark's data and queries, and returns the path of its file. The name
+// is tpch or tpcds.
+func TPCExtension(t testing.TB, name string) string {
 	t.Helper()
-	return install(t, "tpch")
+	return install(t, "tpch", name)
 }

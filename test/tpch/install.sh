@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# install.sh: brings DuckDB's tpch extension, in the version pinned beside it, and prints the path of its file.
-# Nothing is done when it is there already. It has a folder of its own, so that the DuckDB of the other suites lacks it.
+# install.sh [tpch|tpcds]: brings DuckDB's extensions of these names, in the versions pinned beside it, and prints the path
+# of one's file. Nothing is done when they are there already. They have a folder of their own, so that the DuckDB of the
+# other suites lacks them.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -15,4 +16,5 @@ if [[ ! -f $dir/complete ]]; then
   "$readers/python/bin/pip" install -q --disable-pip-version-check --no-deps --target "$dir" -r "$here/requirements.txt" >&2
   touch "$dir/complete"
 fi
-echo "$dir"/duckdb_extension_tpch/extensions/*/tpch.duckdb_extension
+name=${1:-tpch}
+echo "$dir/duckdb_extension_$name"/extensions/*/"$name.duckdb_extension"

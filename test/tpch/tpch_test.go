@@ -61,7 +61,7 @@ func (s shell) rows(t *testing.T, command ...string) [][]string {
 
 // generate writes each table as JSON and as CSV, and returns the queries.
 func (s shell) generate(t *testing.T) (queries []query) {
-	load := fmt.Sprintf("LOAD '%s';", harness.TPCHExtension(t))
+	load := fmt.Sprintf("LOAD '%s';", harness.TPCExtension(t, "tpch"))
 	script := load + fmt.Sprintf("CALL dbgen(sf = %v);", scale)
 	for _, table := range tables {
 		script += fmt.Sprintf("COPY %[1]s TO '%[1]s.json'; COPY %[1]s TO '%[1]s.csv';", table)

@@ -13,7 +13,7 @@ import (
 
 func openCursor(t *testing.T, e *Engine, query string) *Cursor {
 	t.Helper()
-	c, err := e.Open(as(t, "ann"), Query{Text: query}, func(_, value string) string { return value })
+	c, err := e.Open(as(t, "ann"), Query{Text: query})
 	check(t, err)
 	t.Cleanup(c.Close)
 	return c

@@ -41,15 +41,19 @@ func newServer(t testing.TB) *Server {
 	t.Cleanup(queries.Close)
 
 	return New(Options{
-		Database: "korvet", Engine: queries, Tables: noTables{}, MaxConnections: 10, MemoryBytes: testMemoryBytes,
+		Database: "korvet", Engine: queries, Tables: noTables, MaxConnections: 10, MemoryBytes: testMemoryBytes,
 		IsReady: func() bool { return true }, Refuse: func(context.Context) error { return nil },
+		ExplainMissing: func(context.Context, string) string { return "" },
 		Log: slog.New(slog.NewTextHandler(failOnLog{t}, nil)),
 	})
 }
 
-type noTables struct{ catalog.Source }
-
-func (noTables) TableNames(context.Context) ([]string, error) { return nil, nil }
+var noTables = catalog.Source{
+	TableNames: func(context.Context) ([]string, error) { return nil, nil },
+	LoadTable: func(_ context.Context, name string, _ bool) (*engine.Table, error) {
+		return nil, &engine.Error{Kind: engine.Invalid, MissingTable: name}
+	},
+}
 
 // dial returns the client's end of a connection, and a channel that is closed when the server has ended it.
 func dial(t testing.TB, s *Server) (net.Conn, <-chan struct{}) {

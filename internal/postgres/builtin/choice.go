@@ -35,7 +35,15 @@ func (e *Env) Case(conditions []string, results []Value) (Value, error) {
 
 // Coalesce returns the first value that is not NULL.
 func (e *Env) Coalesce(values []Value) (Value, error) {
-	return e.choose("COALESCE", values, func(branches []string) string { return "coalesce(" + strings.Join(branches, ", ") + ")" })
+	return e.choose("COALESCE", values, func(branches []string) string {
+		rest := strings.Join(append([]string{""}, branches[1:]...), ", ")
+		if !MayRaise(rest) || IsRooted(rest) {
+			return "coalesce(" + branches[0] + rest + ")"
+		}
+
+		// DuckDB computes what two expressions have in common before either, unless it stands in a CASE or a lambda.
+		return Once(branches[0], func(first string) string { return "coalesce(" + first + rest + ")" })
+	})
 }
 
 func (e *Env) choose(construct string, values []Value, join func(branches []string) string) (Value, error) {

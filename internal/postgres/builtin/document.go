@@ -124,7 +124,9 @@ func lookUp(root string, steps []string) string {
 }
 
 // nullIf is DuckDB's macro of that name, which would compute the value twice.
-func nullIf(value, other string) string { return Expand("CASE WHEN $1 <> $2 THEN $1 END", value, other) }
+func nullIf(value, other string) string {
+	return Expand("CASE WHEN $1 <> $2 THEN $1 END", value, other)
+}
 
 func quoteKey(key string) string { return string(types.Document{Kind: '"', Text: key}.Append(nil)) }
 

@@ -161,6 +161,9 @@ func Check(condition string, code sqlstate.Code, message, body string) string {
 	return CheckWith(condition, code, Quote(message), body)
 }
 
+// MayRaise reports whether an expression has a Check.
+func MayRaise(sql string) bool { return strings.Contains(sql, "'"+sqlstate.RaisedMark) }
+
 // CheckWith is Check with SQL for the message.
 func CheckWith(condition string, code sqlstate.Code, message, body string) string {
 	return fmt.Sprintf("CASE WHEN CAST(CASE WHEN %s THEN '%s%s ' || %s END AS BOOLEAN) THEN NULL ELSE %s END",

@@ -119,13 +119,26 @@ func (c *compiler) aggregate(s *scope, name string, node *ast.FuncCall, clauses 
 		return builtin.Value{}, err
 	}
 	if node.AggFilter != nil {
-		clauses.Filter, err = c.condition(s, node.AggFilter)
+		clauses.Filter, err = c.boolean(s, node.AggFilter)
 		if err != nil {
 			return builtin.Value{}, err
 		}
 	}
 
-	order, sorted, err := c.sortKeys(s, node.AggOrder)
+	// DuckDB computes the arguments before it applies FILTER.
+	guard := func(v builtin.Value) builtin.Value {
+		if clauses.Filter == "" || !builtin.MayRaise(v.SQL) || builtin.IsVolatile(clauses.Filter) {
+			return v
+		}
+		return builtin.Value{SQL: "(CASE WHEN " + clauses.Filter + " THEN " + v.SQL + " END)", Type: v.Type}
+	}
+	for i := range args {
+		if !node.AggWithinGroup && args[i].Constant == nil {
+			args[i] = guard(args[i])
+		}
+	}
+
+	order, sorted, err := c.sortKeys(s, node.AggOrder, guard)
 	if err != nil {
 		return builtin.Value{}, err
 	}

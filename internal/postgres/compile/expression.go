@@ -55,7 +55,7 @@ func (c *compiler) byKind(s *scope, node *ast.Node) (builtin.Value, error) {
 	case *ast.Node_AExpr:
 		return c.operation(s, n.AExpr)
 	case *ast.Node_BoolExpr:
-		return c.logic(s, n.BoolExpr, c.boolean)
+		return c.logic(s, n.BoolExpr, false)
 	case *ast.Node_NullTest:
 		return c.nullTest(s, n.NullTest)
 	case *ast.Node_BooleanTest:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
 )
 
 // fromItem is a part of FROM.
@@ -94,7 +95,7 @@ func (c *compiler) fromItem(p place, node *ast.Node) (*fromItem, error) {
 	case *ast.Node_JoinExpr:
 		return c.join(p, n.JoinExpr)
 	case *ast.Node_RangeTableSample:
-		return nil, builtin.Unsupported("TABLESAMPLE").WithHint("Filter with random() < 0.01.")
+		return c.sample(p, n.RangeTableSample)
 	}
 	return nil, c.at(builtin.Unsupported("XMLTABLE and JSON_TABLE"), locationOf(node))
 }
@@ -102,6 +103,9 @@ func (c *compiler) fromItem(p place, node *ast.Node) (*fromItem, error) {
 func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 	alias := c.newAlias()
 	if common := p.scope.commonTable(node.Relname); common != nil && node.Schemaname == "" {
+		if item, err := common.query.merge(p, &source{name: node.Relname}, node.Alias); item != nil {
+			return item, err
+		}
 		return newItem(p, common.name, alias, &source{name: node.Relname, columns: common.query.readAll(alias)}, node.Alias)
 	}
 
@@ -137,6 +141,35 @@ func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 	return item, nil
 }
 
+// sample keeps each row by chance, also for the method SYSTEM, which in PostgreSQL keeps whole pages.
+func (c *compiler) sample(p place, node *ast.RangeTableSample) (*fromItem, error) {
+	method := builtinName(node.Method)
+	if (method != "bernoulli" && method != "system") || len(node.Args) != 1 || node.Repeatable != nil || p.isPadded {
+		return nil, builtin.Unsupported("TABLESAMPLE with REPEATABLE, with other methods than BERNOULLI and SYSTEM, or in an outer join")
+	}
+
+	percent, err := c.typed(p.scope.in("TABLESAMPLE"), node.Args[0], types.Float4)
+	if err != nil {
+		return nil, err
+	}
+	item, err := c.fromItem(p, node.Relation)
+	if err != nil {
+		return nil, err
+	}
+
+	const invalidArgument = "2202H"
+	checked := builtin.Check("NOT coalesce($1 BETWEEN 0 AND 100, false)", invalidArgument, "sample percentage must be between 0 and 100", "$1")
+	whole := item.sql
+	alias := item.alias
+	if alias == "" {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "TABLESAMPLE clause can only be applied to tables")
+	}
+	item.sql = func() string {
+		return fmt.Sprintf("(SELECT * FROM %s WHERE 100 * random() < %s) AS %s", whole(), builtin.Expand(checked, percent.SQL), alias)
+	}
+	return item, nil
+}
+
 func (c *compiler) view(relation *Relation) (*query, error) {
 	definition, err := Parse(relation.Definition)
 	if err != nil {
@@ -150,6 +183,10 @@ func (c *compiler) view(relation *Relation) (*query, error) {
 }
 
 func (c *compiler) derivedTable(p place, q *query, named *source, given *ast.Alias) (*fromItem, error) {
+	if item, err := q.merge(p, named, given); item != nil {
+		return item, err
+	}
+
 	alias := c.newAlias()
 	named.columns = q.readAll(alias)
 	return newItem(p, "("+q.sql+")", alias, named, given)

@@ -58,11 +58,15 @@ func (c *compiler) group(sel *selection) error {
 	}
 
 	sel.scope.grouping = g
-	havingScope := sel.scope.in("HAVING")
-	havingScope.grouping = g
-	having, err := c.optionalCondition(havingScope, sel.node.HavingClause)
-	if err != nil {
-		return err
+	having := ""
+	if sel.node.HavingClause != nil {
+		s := sel.scope.in("HAVING")
+		s.grouping = g
+		condition, err := c.boolean(s, sel.node.HavingClause)
+		if err != nil {
+			return err
+		}
+		having = where(condition)
 	}
 
 	rows := sel.rows

@@ -28,11 +28,11 @@ func (c *compiler) boolean(s *scope, node *ast.Node) (string, error) {
 
 // condition compiles a boolean for a place that takes NULL for false, which some subqueries are much faster for.
 func (c *compiler) condition(s *scope, node *ast.Node) (string, error) {
-	if s.grouping != nil {
+	if s.grouping != nil { // The whole may be a key.
 		return c.boolean(s, node)
 	}
 	if logic := node.GetBoolExpr(); logic != nil && logic.Boolop != ast.BoolExprType_NOT_EXPR {
-		v, err := c.logic(s, logic, c.condition)
+		v, err := c.logic(s, logic, true)
 		return v.SQL, err
 	}
 	if link := node.GetSubLink(); link.GetSubLinkType() == ast.SubLinkType_ANY_SUBLINK {
@@ -42,7 +42,12 @@ func (c *compiler) condition(s *scope, node *ast.Node) (string, error) {
 	return c.boolean(s, node)
 }
 
-func (c *compiler) logic(s *scope, node *ast.BoolExpr, operand func(*scope, *ast.Node) (string, error)) (builtin.Value, error) {
+func (c *compiler) logic(s *scope, node *ast.BoolExpr, isCondition bool) (builtin.Value, error) {
+	operand := c.boolean
+	if isCondition {
+		operand = c.condition
+	}
+
 	operands := make([]string, len(node.Args))
 	for i, arg := range node.Args {
 		var err error
@@ -55,7 +60,17 @@ func (c *compiler) logic(s *scope, node *ast.BoolExpr, operand func(*scope, *ast
 	if node.Boolop == ast.BoolExprType_NOT_EXPR {
 		return truth("NOT %s", operands[0]), nil
 	}
-	return connect(strings.TrimSuffix(node.Boolop.String(), "_EXPR"), operands...), nil
+	operator := strings.TrimSuffix(node.Boolop.String(), "_EXPR")
+	if isCondition || !slices.ContainsFunc(operands[1:], builtin.MayRaise) || slices.ContainsFunc(operands, builtin.IsVolatile) {
+		return connect(operator, operands...), nil
+	}
+
+	// Outside a condition, DuckDB computes all operands. PostgreSQL stops at the first that decides.
+	var decided strings.Builder
+	for _, operand := range operands[:len(operands)-1] {
+		fmt.Fprintf(&decided, "WHEN %s = %t THEN %[2]t ", operand, operator == "OR")
+	}
+	return truth("CASE %sELSE %s END", decided.String(), connect(operator, operands...).SQL), nil
 }
 
 // nullTest looks at each field of a record, as SQL has it.

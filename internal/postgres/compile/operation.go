@@ -293,7 +293,7 @@ func (c *compiler) quantifiedConstant(operator string, subject, array builtin.Va
 	case err != nil || len(texts) == 0, len(texts) > maxListed && !isMembership:
 		return c.quantifiedList(operator, subject, array, isAll)
 	case len(texts) > maxListed:
-		elements := &query{selectList([]string{"unnest(" + array.SQL + ")"}), []column{{value: builtin.Value{Type: *array.Type.Element}}}}
+		elements := &query{sql: selectList([]string{"unnest(" + array.SQL + ")"}), columns: []column{{value: builtin.Value{Type: *array.Type.Element}}}}
 		return c.quantifiedQuery(operator, subject, elements, isAll)
 	}
 

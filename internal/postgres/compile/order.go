@@ -173,8 +173,8 @@ func directionOf(node *ast.SortBy) (string, error) {
 	return direction + " NULLS LAST", nil
 }
 
-// sortKeys compiles the ORDER BY of an aggregate or a window.
-func (c *compiler) sortKeys(s *scope, nodes []*ast.Node) (sql string, values []builtin.Value, _ error) {
+// sortKeys compiles the ORDER BY of an aggregate or a window, and passes each value through guard.
+func (c *compiler) sortKeys(s *scope, nodes []*ast.Node, guard func(builtin.Value) builtin.Value) (sql string, values []builtin.Value, _ error) {
 	o := &ordering{}
 	for i, node := range nodes {
 		v, err := c.resolved(s, node.GetSortBy().Node)
@@ -186,7 +186,7 @@ func (c *compiler) sortKeys(s *scope, nodes []*ast.Node) (sql string, values []b
 			return "", nil, err
 		}
 
-		values = append(values, v)
+		values = append(values, guard(v))
 		o.sorted = append(o.sorted, i)
 		o.directions = append(o.directions, direction)
 	}

@@ -15,6 +15,7 @@ type query struct {
 	sql string
 	// columns have the names and the types. A value's SQL counts only if its type is unknown, since it is then a constant.
 	columns []column
+	plain   *plain // nil unless the query may be merged, in which case each value's SQL counts
 }
 
 // as returns the query as a part of FROM.
@@ -55,7 +56,7 @@ func (c *compiler) query(parent *scope, node *ast.SelectStmt, keepsUnknown bool)
 	}
 
 	s := newScope(parent)
-	with, err := c.with(s, node.WithClause)
+	with, err := c.with(s, node)
 	if err != nil {
 		return nil, err
 	}
@@ -73,6 +74,7 @@ func (c *compiler) query(parent *scope, node *ast.SelectStmt, keepsUnknown bool)
 	}
 
 	if with != "" {
+		q.plain = nil
 		q.sql = with + " SELECT * FROM " + q.as(c.newAlias())
 	}
 	return q, nil

@@ -61,7 +61,8 @@ type level struct {
 	windows []*ast.WindowDef
 	reads   int // counts the references to its columns
 
-	groupedSet string // a table for FROM that has the rows of a set-returning function in GROUP BY, or ""
+	conditions []string // of its WHERE, after those of the subqueries that it has merged
+	groupedSet string   // a table for FROM that has the rows of a set-returning function in GROUP BY, or ""
 }
 
 // clause says which kinds of functions may stand in a place. Aggregates need a grouping.

@@ -2,6 +2,7 @@ package compile
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
 
@@ -43,34 +44,43 @@ func (c *compiler) selection(outer *scope, node *ast.SelectStmt, keepsUnknown bo
 		s.level.windows = append(s.level.windows, window.GetWindowDef())
 	}
 
-	where, err := c.optionalCondition(s.in("WHERE"), node.WhereClause)
-	if err != nil {
-		return nil, err
+	if node.WhereClause != nil {
+		condition, err := c.condition(s.in("WHERE"), node.WhereClause)
+		if err != nil {
+			return nil, err
+		}
+		s.level.conditions = append(s.level.conditions, condition)
 	}
+
 	sel := &selection{node: node, scope: s.in("the select list"), tableAlias: from.alias}
 	sel.scope.clause.allowsWindows = true
 	sel.scope.clause.allowsSets = true
-	sel.rows = func() string { return " FROM " + from.sql() + s.level.groupedSet + where }
+	sel.rows = func() string { return " FROM " + from.sql() + s.level.groupedSet + where(s.level.conditions...) }
 
 	sel.targets, err = c.targets(sel.scope, node.TargetList)
 	if err != nil {
 		return nil, err
 	}
-	if c.isGrouped(node) {
+	isGrouped := c.isGrouped(node)
+	if isGrouped {
 		if err := c.group(sel); err != nil {
 			return nil, err
 		}
 	}
-	return c.finish(outer, sel, keepsUnknown)
+
+	q, err := c.finish(outer, sel, keepsUnknown)
+	if err == nil && !isGrouped && isPlain(node, q.columns) {
+		q.plain = &plain{from, s.level.conditions}
+	}
+	return q, err
 }
 
-// optionalCondition returns a WHERE clause, or "" for no node.
-func (c *compiler) optionalCondition(s *scope, node *ast.Node) (string, error) {
-	if node == nil {
-		return "", nil
+// where returns "" for no conditions.
+func where(conditions ...string) string {
+	if len(conditions) == 0 {
+		return ""
 	}
-	condition, err := c.condition(s, node)
-	return " WHERE " + condition, err
+	return " WHERE " + strings.Join(conditions, " AND ")
 }
 
 func (c *compiler) targets(s *scope, nodes []*ast.Node) (targets []target, _ error) {

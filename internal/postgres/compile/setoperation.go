@@ -40,7 +40,7 @@ func (c *compiler) setOperation(s *scope, node *ast.SelectStmt) (*query, error) 
 	if err != nil {
 		return nil, err
 	}
-	return c.orderResult(s, &query{sql, left.columns}, node)
+	return c.orderResult(s, &query{sql: sql, columns: left.columns}, node)
 }
 
 func (c *compiler) commonTypes(operator string, left, right *query) ([]types.Type, error) {

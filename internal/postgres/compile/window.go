@@ -108,7 +108,7 @@ func (c *compiler) over(s *scope, window *ast.WindowDef) (string, error) {
 		clauses = append(clauses, "PARTITION BY "+strings.Join(keys, ", "))
 	}
 
-	order, sorted, err := c.sortKeys(s, window.OrderClause)
+	order, sorted, err := c.sortKeys(s, window.OrderClause, func(v builtin.Value) builtin.Value { return v })
 	if err != nil {
 		return "", err
 	}

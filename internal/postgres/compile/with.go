@@ -27,8 +27,9 @@ func (s *scope) commonTable(name string) *commonTable {
 	return nil
 }
 
-// with adds a clause's tables to a scope, and returns its SQL, or "" if there is no clause.
-func (c *compiler) with(s *scope, node *ast.WithClause) (string, error) {
+// with adds the tables of a query's WITH to a scope, and returns its SQL, or "" if there is no such clause.
+func (c *compiler) with(s *scope, owner *ast.SelectStmt) (string, error) {
+	node := owner.WithClause
 	if node == nil {
 		return "", nil
 	}
@@ -41,6 +42,13 @@ func (c *compiler) with(s *scope, node *ast.WithClause) (string, error) {
 			return "", c.at(err, locationOf(item))
 		}
 		definitions = append(definitions, definition)
+
+		given := item.GetCommonTableExpr()
+		q := s.commonTables[given.Ctename].query
+		if q.plain != nil && (given.Ctematerialized == ast.CTEMaterialize_CTEMaterializeAlways || builtin.IsVolatile(q.sql) ||
+			readings(&ast.Node{Node: &ast.Node_SelectStmt{SelectStmt: owner}}, given.Ctename) > 1) {
+			q.plain = nil
+		}
 	}
 
 	if node.Recursive {
@@ -58,7 +66,7 @@ func (c *compiler) commonTable(s *scope, node *ast.CommonTableExpr, mayRecur boo
 	}
 
 	table := &commonTable{name: `"#` + c.newAlias() + `"`} // No topic has such a name.
-	if mayRecur && readsTable(node.Ctequery, node.Ctename) {
+	if mayRecur && readings(node.Ctequery, node.Ctename) > 0 {
 		err = c.recursiveTable(s, table, node)
 	} else {
 		table.query, err = c.subquery(s, node.Ctequery)
@@ -90,13 +98,15 @@ func (t *commonTable) rename(node *ast.CommonTableExpr) error {
 	return nil
 }
 
-func readsTable(node *ast.Node, name string) (reads bool) {
+// readings counts the tables of a name in a query.
+func readings(node *ast.Node, name string) (count int) {
 	Walk(node, func(node *ast.Node) bool {
-		table := node.GetRangeVar()
-		reads = reads || (table != nil && table.Schemaname == "" && table.Relname == name)
-		return !reads
+		if table := node.GetRangeVar(); table != nil && table.Schemaname == "" && table.Relname == name {
+			count++
+		}
+		return true
 	})
-	return reads
+	return count
 }
 
 func (c *compiler) recursiveTable(s *scope, table *commonTable, node *ast.CommonTableExpr) error {

@@ -14,22 +14,27 @@ import (
 // test/postgres/answers compares all types with a real PostgreSQL.
 func TestBothFormsOfACellAgree(t *testing.T) {
 	zone := time.FixedZone("", -(3*60+30)*60)
-	for _, tc := range [][3]string{
-		{"DECIMAL(2,2)", "-.50", "-0.50"},
-		{"HUGEINT", "170141183460469231731687303715884105727", "170141183460469231731687303715884105727"},
-		{"DOUBLE", "100.0", "100"}, {"DOUBLE", "1000000000000000.0", "1e+15"}, {"DOUBLE", "-inf", "-Infinity"},
-		{"DOUBLE", "0.00001", "1e-05"}, {"DOUBLE", "-0.0", "-0"}, {"DATE", "253402300800000000", "10000-01-01"},
-		{"FLOAT", "1234567.0", "1.234567e+06"}, {"SMALLINT", "-2", "-2"}, {"BLOB", "00FF", `\x00ff`},
-		{"DATE", "-86400000000", "1969-12-31"}, {"DATE", "-9223372036854775807", "-infinity"},
-		{"TIMESTAMP", "-62135596800000001", "0001-12-31 23:59:59.999999 BC"},
-		{"TIMESTAMP WITH TIME ZONE", "1500000", "1969-12-31 20:30:01.5-03:30"},
-		{"TIME", "23:00:00.25", "23:00:00.25"}, {"INTERVAL", "00:00:00", "00:00:00"},
-		{"INTERVAL", "1 year 1 month -1 day 30:00:10", "1 year 1 mon -1 days +30:00:10"},
-		{"VARCHAR[]", `["","null",null,"a \"b\""]`, `{"","null",NULL,"a \"b\""}`}, {"BIGINT[3]", "[]", "{}"},
+	for _, tc := range []struct {
+		typ        Type
+		cell, text string
+	}{
+		{Numeric, "-.50", "-0.50"},
+		{Numeric, "170141183460469231731687303715884105727", "170141183460469231731687303715884105727"},
+		{Float8, "100.0", "100"}, {Float8, "1000000000000000.0", "1e+15"}, {Float8, "-inf", "-Infinity"},
+		{Float8, "0.00001", "1e-05"}, {Float8, "-0.0", "-0"}, {Date, "253402300800000000", "10000-01-01"},
+		{Float4, "1234567.0", "1.234567e+06"}, {Int2, "-2", "-2"}, {Bytea, "00FF", `\x00ff`},
+		{Date, "-86400000000", "1969-12-31"}, {Date, "-9223372036854775807", "-infinity"},
+		{Timestamp, "-62135596800000001", "0001-12-31 23:59:59.999999 BC"},
+		{Timestamptz, "1500000", "1969-12-31 20:30:01.5-03:30"},
+		{Time, "23:00:00.25", "23:00:00.25"}, {Interval, "00:00:00", "00:00:00"},
+		{Interval, "1 year 1 month -1 day 30:00:10", "1 year 1 mon -1 days +30:00:10"},
+		{Text.Array(), `["","null",null,"a \"b\""]`, `{"","null",NULL,"a \"b\""}`}, {Int8.Array(), "[]", "{}"},
+		{JSONB, `{"bb":1.50,"a":[1e2],"a":[-0.0,"\u00e9"]}`, `{"a": [0.0, "é"], "bb": 1.50}`},
 	} {
-		typ, cell := Of(tc[0]), []byte(tc[1])
+		typ := tc.typ
+		cell := []byte(tc.cell)
 		text, err := typ.AppendText(nil, cell, zone)
-		if err != nil || string(text) != tc[2] {
+		if err != nil || string(text) != tc.text {
 			t.Errorf("%v: got %s, %v", tc, text, err)
 		}
 
@@ -64,8 +69,7 @@ func FuzzValues(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, typ := range All() {
-			_, _ = typ.Decode(data, false)
-			_, _ = typ.Decode(data, true)
+			_, _ = typ.TextOfBinary(data)
 			if typ.codec != nil {
 				_, _ = typ.AppendText(nil, data, time.UTC)
 				_, _ = typ.AppendBinary(nil, data)

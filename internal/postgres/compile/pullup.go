@@ -1,0 +1,45 @@
+package compile
+
+import (
+	"slices"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/korvet-io/korvet/internal/postgres/builtin"
+)
+
+// PostgreSQL merges a plain subquery into the query around it, and so computes its outputs only where they are read. A
+// CASE outside can thus guard a division inside. DuckDB would compute them for each row, so the compiler merges too.
+// That also lets ->> see through a subquery to the table's column.
+
+// plain has the clauses of a SELECT that only filters the rows of one item, and computes something from each.
+type plain struct {
+	from       *fromItem
+	conditions []string
+}
+
+// maxMergedBytes bounds an output that is repeated at each of its uses.
+const maxMergedBytes = 16 << 10
+
+func isPlain(node *ast.SelectStmt, outputs []column) bool {
+	hasClauses := node.SortClause != nil || node.DistinctClause != nil || node.LimitCount != nil || node.LimitOffset != nil
+	return len(node.FromClause) == 1 && !hasClauses &&
+		!slices.ContainsFunc(outputs, func(c column) bool { return builtin.IsRooted(c.value.SQL) || len(c.value.SQL) > maxMergedBytes }) &&
+		slices.ContainsFunc(outputs, func(c column) bool { return builtin.MayRaise(c.value.SQL) })
+}
+
+// merge returns the item for a query in FROM that has been merged, or nil if it cannot be. An outer join must be able to
+// make all of its columns NULL, and to tell its conditions from the outer query's.
+func (q *query) merge(p place, named *source, given *ast.Alias) (*fromItem, error) {
+	if q.plain == nil || p.isPadded {
+		return nil, nil
+	}
+
+	for _, output := range q.columns {
+		named.columns = append(named.columns, &column{output.name, output.value})
+	}
+	err := named.rename(given)
+
+	p.scope.level.conditions = append(p.scope.level.conditions, q.plain.conditions...)
+	return &fromItem{namespace{[]*source{named}, named.columns}, q.plain.from.sql, q.plain.from.alias}, err
+}

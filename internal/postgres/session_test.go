@@ -44,7 +44,7 @@ func newServer(t testing.TB) *Server {
 		Database: "korvet", Engine: queries, Tables: noTables, MaxConnections: 10, MemoryBytes: testMemoryBytes,
 		IsReady: func() bool { return true }, Refuse: func(context.Context) error { return nil },
 		ExplainMissing: func(context.Context, string) string { return "" },
-		Log: slog.New(slog.NewTextHandler(failOnLog{t}, nil)),
+		Log:            slog.New(slog.NewTextHandler(failOnLog{t}, nil)),
 	})
 }
 

@@ -200,28 +200,55 @@ func (c *Call) sum() Value {
 		t := types.Fixed(types.MaxDigits, d.Scale)
 		return Value{SQL: "CAST(" + c.Aggregate("sum", "$1") + " AS " + t.DuckDB() + ")", Type: t}
 	}
-	if v.widened != nil && !c.Clauses.IsDistinct {
-		total := "CAST(" + c.Clauses.call("sum", v.widened.decimal.SQL) + " AS VARCHAR)"
-		return Value{SQL: rescale(total, c.Clauses.call("max", v.widened.scale), false), Type: types.Numeric}
-	}
+	if d := v.Type.Decimal; d.IsBounded && !c.Clauses.IsDistinct {
+		scale := c.Expand(scaleOf)
+		if v.widened != nil {
+			scale = v.widened.scale
+		}
 
-	// The whole parts and the fractions are added apart, so that each has room.
-	const maxScale = 28
-	whole := c.Aggregate("sum", "CAST(split_part($1, '.', 1) AS HUGEINT)")
+		// The sum loses the zeros that lie beyond the largest scale of its values.
+		total := "CAST(" + c.Clauses.call("sum", widest(v)) + " AS VARCHAR)"
+		trimmed := Expand(fmt.Sprintf("rtrim(left($1, strlen($1) - %d + $2), '.')", d.Scale), total, c.Clauses.call("max", scale))
+		return Value{SQL: trimmed, Type: v.Type.Unmodified()}
+	}
+	return Value{SQL: c.sumTexts(), Type: Loosened(v.Type.Unmodified())}
+}
+
+// widest returns a bounded numeric as a DECIMAL of its largest scale.
+func widest(v Value) string {
+	if v.widened != nil {
+		return v.widened.decimal.SQL
+	}
+	return toDecimal(v, types.Fixed(types.MaxDigits, v.Type.Decimal.Scale))
+}
+
+// sumTexts adds the whole parts and the fractions of numerics apart, so that each has room.
+func (c *Call) sumTexts() string {
+	const (
+		maxScale = 28
+		unit     = "CAST('10000000000000000000000000000' AS HUGEINT)" // one at that scale
+	)
 	digits := func(from, count int) string {
 		return c.Aggregate("sum", fmt.Sprintf("CASE WHEN starts_with($1, '-') THEN -1 ELSE 1 END * "+
 			"CAST(rpad(substr(split_part($1, '.', 2), %d), %d, '0') AS BIGINT)", from, count))
 	}
-	fraction := placePoint(Expand("$1 * 10000000000 + $2", digits(1, 18), digits(19, maxScale-18)), fmt.Sprint(maxScale))
-	total := Let(func(parts ...string) string {
-		sum := addNumbers("+", "CAST("+parts[0]+" AS VARCHAR)", rescale(parts[1], parts[2], false), v.Type.Decimal.IsRounded)
-		isLost := fmt.Sprint(parts[2], " > ", maxScale)
-		if v.Type.Decimal.IsRounded { // What is lost lies beyond the 15th digit, unless the sum is tiny.
-			isLost += fmt.Sprintf(" AND %s = 0 AND abs(CAST(%s AS DOUBLE)) < 1e-10", parts[0], parts[1])
-		}
-		return Check(isLost, errOverflow.Code, errOverflow.Message, sum)
-	}, whole, fraction, c.Aggregate("max", scaleOf))
-	return Value{SQL: total, Type: v.Type.Unmodified()}
+	wholes := c.Aggregate("sum", "CAST(split_part($1, '.', 1) AS HUGEINT)")
+	fractions := Expand("$1 * 10000000000 + $2", digits(1, 18), digits(19, maxScale-18))
+
+	return Let(func(v ...string) string {
+		whole := Expand("$1 + $2 // "+unit, v...)
+		return Let(func(w ...string) string {
+			// Only a rounded sum may lose digits, and only those that lie beyond its 15th.
+			isLost := "$3 < $4"
+			if c.Args[0].Type.Decimal.IsRounded {
+				isLost += " AND $1 = 0 AND abs($2) < 1000000000000000000"
+			}
+			const total = "CAST(CAST(CAST($1 AS VARCHAR) || repeat('0', $3) AS HUGEINT) + $2 // CAST('1' || repeat('0', 28 - $3) AS HUGEINT) AS VARCHAR) || " +
+				"repeat('0', $4 - $3)"
+			return placePoint(Expand(Check(isLost, errOverflow.Code, errOverflow.Message, total), w...), w[3])
+		}, whole, Expand("$2 % "+unit, v...),
+			fmt.Sprintf("least(%s, %d, greatest(%d - strlen(CAST(abs(%s) AS VARCHAR)), 0))", v[2], maxScale, types.MaxDigits, whole), v[2])
+	}, wholes, fractions, c.Aggregate("max", scaleOf))
 }
 
 // counted returns the number of rows whose first argument is not NULL.

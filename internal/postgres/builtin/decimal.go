@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -143,7 +142,9 @@ func orApproximate(isRounded bool, length, exact, float, scale string) string {
 	if !isRounded {
 		return exact
 	}
-	return fmt.Sprintf("CASE WHEN %s <= %d THEN %s ELSE %s END", length, types.MaxDigits, exact, approximate(float, scale))
+	printed := Expand(Check("NOT isfinite($1)", errOverflow.Code, errOverflow.Message,
+		`regexp_replace(printf('%.' || CAST($2 AS VARCHAR) || 'f', $1), '^-([0.]*)$', '\1')`), float, scale)
+	return fmt.Sprintf("CASE WHEN %s <= %d THEN %s ELSE %s END", length, types.MaxDigits, exact, printed)
 }
 
 // significant counts a number's digits from the first that is not zero.
@@ -251,15 +252,21 @@ func decimalOf(t types.Type) types.Decimal {
 }
 
 func commonDecimal(all []types.Type) types.Decimal {
-	common := decimalOf(all[0])
+	common := types.Decimal{IsFixed: true, IsBounded: true}
 	for _, t := range all {
 		d := decimalOf(t)
-		common.IsFixed = common.IsFixed && d.IsFixed && d.Scale == common.Scale
+		common.IsFixed = common.IsFixed && d.IsFixed && d.Scale == decimalOf(all[0]).Scale
+		common.IsBounded = common.IsBounded && (d.IsFixed || d.IsBounded)
+		common.IsRounded = common.IsRounded || d.IsRounded
 		common.Precision = max(common.Precision, d.Precision)
+		common.Scale = max(common.Scale, d.Scale)
 	}
 
-	if !common.IsFixed {
-		return types.Decimal{IsRounded: slices.ContainsFunc(all, func(t types.Type) bool { return t.Decimal.IsRounded })}
+	switch {
+	case common.IsFixed:
+		return types.Fixed(common.Precision, common.Scale).Decimal
+	case common.IsBounded:
+		return types.Decimal{IsBounded: true, Scale: common.Scale}
 	}
-	return common
+	return types.Decimal{IsRounded: common.IsRounded}
 }

@@ -15,6 +15,8 @@ const MaxDigits = 38
 type Decimal struct {
 	IsFixed          bool
 	Precision, Scale int // if it is fixed
+	// IsBounded means that no text has a larger scale than Scale.
+	IsBounded bool
 
 	// IsRounded marks what has been computed from a quotient, a root or the like. Only 15 of its digits must be right.
 	IsRounded bool

@@ -15,7 +15,7 @@ import (
 
 // tables have their rows in testdata/tables. A topic with an Avro schema there gets that schema's columns, and any
 // other is an auto table.
-var tables = []string{"trips", "drivers", "edges"}
+var tables = []string{"trips", "drivers", "edges", "visits"}
 
 func check(t *testing.T, err error) {
 	t.Helper()

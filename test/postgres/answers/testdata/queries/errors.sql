@@ -64,5 +64,4 @@ SELECT sum(city) FROM trips
 
 -- comparing text with a number
 -- fails: 42883
--- differs (Errors): ends with 22P02, not 42883
 SELECT id FROM trips WHERE city = 1

@@ -49,5 +49,4 @@ SELECT id FROM trips WHERE km / (riders - 1) > 3
 
 -- a division by zero among conditions that do not guard it
 -- fails: 22012
--- differs (Numbers): ends with rows, not 22012
 SELECT id FROM trips WHERE id > 0 AND km / (riders - 1) > 3

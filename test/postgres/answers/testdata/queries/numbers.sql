@@ -11,20 +11,12 @@ SELECT sum(large), sum(huge) FILTER (WHERE id > 3), sum(small) FROM edges WHERE 
 SELECT sum(riders) / 2, 100 * sum(CASE WHEN paid THEN 1 ELSE 0 END) / count(*) AS percent FROM trips
 
 -- a sum of bigints is not
--- differs (Numbers): mean is float8, not numeric
--- differs (Numbers): mean has ["3.5"], not ["3.5000000000000000"]
 SELECT sum(id) / count(*) AS mean FROM trips
 
 -- averages
--- differs (Numbers): riders is float8, not numeric
--- differs (Numbers): riders has ["2.2"], not ["2.2000000000000000"]
--- differs (Numbers): fare is float8, not numeric
--- differs (Numbers): fare has ["16.31"], not ["16.3100000000000000"]
 SELECT avg(km) AS km, avg(riders) AS riders, avg(fare) AS fare FROM trips
 
 -- the quotient of decimals
--- differs (Numbers): third is float8, not numeric
--- differs (Numbers): third has ["2.6833333333333336"], not ["2.6833333333333333"]
 SELECT fare / 3 AS third FROM trips WHERE id = 2
 
 -- rounded averages and shares
@@ -39,19 +31,15 @@ FROM trips ORDER BY id
 SELECT round(1.005::float8::numeric, 2), 0.285::float8::numeric(5,2), trunc(0.29::float8::numeric, 2)
 
 -- half of an average from a subquery
--- differs (Numbers): round is float8, not numeric
--- differs (Numbers): round has ["2"], not ["3"]
 SELECT round(mean) FROM (SELECT avg(id) AS mean FROM trips WHERE id IN (2, 3)) AS means
 
 -- casts to numeric
--- differs (Numbers): free is float8, not numeric
 SELECT id::numeric, fare::numeric, 1.23456::numeric, km::numeric(6,1), CAST(riders AS decimal(5,2)), km::numeric AS free FROM trips WHERE id = 4
 
 -- exact arithmetic
 SELECT fare * riders, fare + 0.001, fare * 1.22, -fare, abs(-fare), id * 1.0, fare % 2 FROM trips ORDER BY id
 
 -- a product beyond 18 digits
--- differs (Numbers): ends with 22003, not rows
 SELECT money * money AS square FROM edges WHERE id = 3
 
 -- functions of doubles

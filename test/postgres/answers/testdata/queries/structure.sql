@@ -54,9 +54,6 @@ SELECT id, row_number() OVER w, lag(km) OVER w, sum(riders) OVER w, sum(fare) OV
 FROM trips WINDOW w AS (PARTITION BY city ORDER BY started) ORDER BY id
 
 -- integers that are wider
--- differs (Types and names): ntile is int8, not int4
--- differs (Types and names): position is int8, not int4
--- differs (Types and names): days is int8, not int4
 SELECT ntile(2) OVER (ORDER BY id), position('o' IN city), day - date '2026-01-01' AS days FROM trips ORDER BY id LIMIT 1
 
 -- the latest row of each group
@@ -78,32 +75,27 @@ SELECT 1, 'a', true, (id), id::text, 1::bigint, date '2026-01-01', CASE WHEN pai
 FROM trips t WHERE id = 1
 
 -- rows with nulls
--- differs (Types and names): same has ["t"], not [NULL]
 SELECT (1, NULL::int) = (1, NULL::int) AS same
 
 -- an untyped null
--- differs (Types and names): nothing is int4, not text
 SELECT NULL AS nothing
 
 -- a list of values
 SELECT * FROM (VALUES (1, 'a'), (2, 'b')) AS v (n, s) ORDER BY n
 
 -- a list of values without names
--- differs (Types and names): a column is named col0, not column1
 VALUES (1)
 
 -- a series
 SELECT n, generate_series(1, n) FROM generate_series(1, 3, 2) n ORDER BY 1, 2
 
 -- a long series
--- differs (Types and names): max is int8, not int4
 SELECT max(n) FROM generate_series(1, 2000000) n
 
 -- a series without an alias
 SELECT * FROM generate_series(1, 2)
 
 -- a sample
--- differs (Errors): ends with 42601, not rows
 SELECT count(*) FROM trips TABLESAMPLE BERNOULLI (100)
 
 -- a subquery's name does not hide an outer column

@@ -11,7 +11,7 @@ SELECT regexp_replace(city, '[o]', '<\&>', 'gi'), regexp_replace(city, '(.)(.)',
 FROM trips ORDER BY id
 
 -- a back reference in a pattern
--- differs (Text and arrays): ends with 2201B, not rows
+-- differs (What is refused): ends with 0A000, not rows
 SELECT 'aa' ~ '(a)\1'
 
 -- parts of text
@@ -22,8 +22,6 @@ FROM trips ORDER BY id
 SELECT city || ': ' || km || ' km', concat(city, riders, NULL, km), concat_ws('/', city, fare), format('%s has %s', city, riders) FROM trips ORDER BY id
 
 -- joining a boolean or a formula
--- differs (Text and arrays): paid has ["true"], not ["t"]
--- differs (Text and arrays): way has ["5.0 km"], not ["5 km"]
 SELECT concat(paid) AS paid, km * 2 || ' km' AS way FROM trips WHERE id = 1
 
 -- changing text
@@ -43,7 +41,6 @@ FROM trips ORDER BY id
 SELECT id = ANY ('{1,3}'), city <> ALL ('{Rome,"new_york city"}'), id = ANY ('{1,NULL}'), km = ANY ('{}'), id = ANY (ARRAY[2]) FROM trips ORDER BY id
 
 -- a negative subscript
--- differs (Text and arrays): tags has ["night"], not [NULL]
 SELECT tags[-1] FROM trips WHERE id = 1
 
 -- the elements of an array
@@ -61,28 +58,21 @@ FROM trips ORDER BY id
 SELECT car ->> 'make', car -> 'seats' FROM drivers WHERE id > 0 AND car ->> 'make' <> 'Fiat' AND (car ->> 'seats')::int > 4
 
 -- a map and a list of structs as JSON
-SELECT counts ->> 'a b', element ->> 'n' FROM edges, json_array_elements(pairs) element ORDER BY 2
+SELECT counts ->> 'a b', element ->> 'n' FROM edges, jsonb_array_elements(pairs) element ORDER BY 2
 
 -- the values of a JSON array
 SELECT via.value FROM trips, jsonb_array_elements_text(note::jsonb -> 'via') AS via ORDER BY 1
 
 -- building JSON
--- differs (JSON): json_build_object has ["{\"n\":3}"], not ["{\"n\" : 3}"]
--- differs (JSON): json_agg has ["[1,2,3]"], not ["[1, 2, 3]"]
--- differs (JSON): jsonb is json, not jsonb
--- differs (JSON): jsonb has ["{\"a\":1}"], not ["{\"a\": 1}"]
 SELECT json_build_object('n', count(*)), json_agg(id ORDER BY id), to_json(min(name)), '{"a":1}'::jsonb FROM drivers
 
 -- comparing JSON
--- differs (JSON): same has ["f"], not ["t"]
 SELECT '{"a":1}'::jsonb = '{"a": 1}'::jsonb AS same
 
 -- containment in JSON
--- differs (JSON): ends with 42883, not rows
 SELECT id FROM trips WHERE note::jsonb @> '{"tip":2}'
 
 -- merging JSON
--- differs (JSON): ends with 22000, not rows
 SELECT '{"a":1}'::jsonb || '{"b":2}'::jsonb
 
 -- quotes in the text of an array
@@ -91,7 +81,6 @@ SELECT '{O''Brien,D''Arcy}'::text[], '{[a,b], c d ,"e\"f\\",NULL,"NULL",null,"",
 
 -- a wrong text of an array
 -- fails: 22P02
--- differs (Errors): ends with 22000, not 22P02
 SELECT '{a,,"b}'::text[]
 
 -- comparing an array with a constant
@@ -103,7 +92,6 @@ FROM trips t ORDER BY id
 SELECT tags || CASE WHEN paid THEN ARRAY['z'] END, ARRAY['y'] || tags FROM trips WHERE id < 6 OR paid ORDER BY id
 
 -- joining two null arrays
--- differs (Text and arrays): both has ["{}"], not [NULL]
 SELECT tags || tags AS both FROM trips WHERE id = 6
 
 -- many patterns
@@ -122,8 +110,6 @@ SELECT regexp_replace('a_1 -]b\w', '\W+', '.', 'g'), regexp_replace('a-b]c.', '[
     'a b' ~ '^a[\W]b', 'a w' ~ '\yw\y', regexp_replace('[a] b.c-d', '\[\w\]|[[:space:]]\w[\w.]', '#', 'g'), 'ab' ~ '^[a]\w$'
 
 -- classes have all letters, which the test's PostgreSQL with its locale C does not know
--- differs (Text and arrays): words has ["Zürich_Genève"], not ["Z_rich_Gen_ve"]
--- differs (Text and arrays): letters has ["t"], not ["f"]
 SELECT regexp_replace('Zürich, Genève', '\W+', '_', 'g') AS words, 'Zürich' ~ '^[[:alpha:]]+$' AS letters
 
 -- keys that look like paths

@@ -26,7 +26,6 @@ FROM trips ORDER BY id
 SELECT (extract(month FROM day) / 2)::float FROM trips ORDER BY id
 
 -- Grafana's time macros
--- differs (Numbers): time is float8, not numeric
 SELECT floor(extract(epoch FROM started) / 300) * 300 AS "time", sum(km) FROM trips
 WHERE started BETWEEN '2026-03-28T00:00:00Z' AND '2026-03-31T23:59:59.999Z' GROUP BY 1 ORDER BY 1
 
@@ -52,18 +51,15 @@ SELECT ended - started, extract(epoch FROM ended - started), ended - started > i
 FROM trips ORDER BY id
 
 -- a duration across a change of the clocks
--- differs (Times): avg has ["00:45:04.500001"], not ["00:45:04.5"]
 SELECT max(ended) - min(started), avg(ended - started) FROM trips
 
 -- ages
 SELECT age(timestamp '2026-03-01', hired::timestamp), age(seen, timestamp '2026-01-31 18:00') FROM drivers ORDER BY id
 
 -- dividing an interval
--- differs (Times): ends with 42883, not rows
 SELECT (ended - started) / 2 FROM trips ORDER BY id
 
 -- the sum of intervals
--- differs (Times): ends with 42883, not rows
 SELECT sum(ended - started) FROM trips
 
 -- time zones
@@ -74,7 +70,6 @@ FROM trips ORDER BY id
 SELECT seen::timestamptz, timestamptz '2026-10-25 02:30' FROM drivers ORDER BY id
 
 -- the abbreviation of a zone
--- differs (Times): ends with 22000, not rows
 SELECT started AT TIME ZONE 'CET' FROM trips
 
 -- formatting
@@ -82,7 +77,6 @@ SELECT to_char(started, 'YYYY-MM-DD"T"HH24:MI:SS.MS OF'), to_char(day, 'Dy, FMDD
 FROM trips ORDER BY id
 
 -- formatting a number
--- differs (Times): ends with 42883, not rows
 SELECT to_char(fare, '999.9') FROM trips
 
 -- filling gaps
@@ -106,11 +100,9 @@ SELECT started > '2026-03-28T23:29Z' AS a, '2026-03-29 01:30+02' = started AS b,
 FROM trips ORDER BY id
 
 -- an abbreviation in a cast
--- differs (Times): ends with 22000, not rows
 SELECT '2026-07-01 10:00:00 BST'::timestamptz
 
 -- an abbreviation in a comparison
--- differs (Times): ends with 22000, not rows
 SELECT id FROM trips WHERE started < '2026-07-01 10:00:00 PST'
 
 -- subtracting a constant
@@ -131,9 +123,7 @@ SELECT started::timestamp(3) with time zone, CAST(started AS timestamptz(0)) FRO
 SELECT to_char(started, 'DD MON YYYY HH12 am'), to_char(day, 'MONTH|day|FMmonth|DY|Mon PM'), to_date('05 MAR 2026', 'DD MON YYYY') FROM trips ORDER BY id
 
 -- a percentile of intervals
--- differs (Times): ends with 42883, not rows
 SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY ended - started) FROM trips
 
 -- an offset after an abbreviation, which counts westwards
--- differs (Times): ends with 22000, not rows
 SELECT '2026-07-01 10:00:00 UTC+2'::timestamptz

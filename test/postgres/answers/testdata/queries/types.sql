@@ -41,7 +41,6 @@ SELECT km::text, CAST(started AS text), (ended - started)::text, (day - date '20
 FROM trips ORDER BY id
 
 -- large floats as text
--- differs (Text and arrays): wide has ["1000000000000000"], not ["1e+15"]
 SELECT wide::text FROM edges WHERE id = 5
 
 -- text as values
@@ -49,14 +48,10 @@ SELECT '12'::int, '1.50'::numeric, '0.1'::float, 'true'::boolean, '2026-01-31'::
     '{"a b",c}'::text[], '{"a":1}'::json, '123e4567-e89b-12d3-a456-426614174000'::uuid
 
 -- casts that cut text
--- differs (Types and names): three is text, not varchar
--- differs (Types and names): five is text, not bpchar
--- differs (Types and names): five has ["Rome"], not ["Rome "]
 SELECT city::varchar(3) AS three, city::char(5) AS five FROM trips WHERE id = 1
 
 -- a fraction in the text of an integer
 -- fails: 22P02
--- differs (Errors): ends with 0A000, not 22P02
 SELECT '1.5'::int
 
 -- bytes in a comparison

@@ -8,3 +8,4 @@ CREATE TABLE edges (
     huge numeric(38,0), fine numeric(38,18), words text, bytes bytea, day date, moment timestamptz, clock timestamp,
     token uuid, numbers bigint[], texts text[], moments timestamptz[], pair jsonb, counts jsonb, pairs jsonb
 );
+CREATE TABLE visits (id bigint, context jsonb, labels jsonb, items jsonb);

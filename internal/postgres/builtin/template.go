@@ -82,9 +82,11 @@ var tableAlias = regexp.MustCompile(`\bt\d+\.`)
 
 // mixesTables reports whether expressions read several tables. One may be that of an outer query, and DuckDB cannot bind a
 // lambda that captures a column from another query than its list's. So they must all reach the lambda in its list.
+// The same goes for a column after a constant, which may be the list.
 func mixesTables(expressions []string) bool {
 	aliases := tableAlias.FindAllString(strings.Join(expressions, " "), -1)
-	return slices.ContainsFunc(aliases, func(alias string) bool { return alias != aliases[0] })
+	followsConstant := aliases != nil && !tableAlias.MatchString(expressions[0])
+	return followsConstant || slices.ContainsFunc(aliases, func(alias string) bool { return alias != aliases[0] })
 }
 
 func indexOf(placeholder string) int {

@@ -2,6 +2,7 @@ package answers
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -146,7 +147,7 @@ func (g *generator) leaf(t types.Type, h hint) expression {
 		return expression{sql: cell(), t: t}
 	}
 	g.columns++
-	column := inputColumn{name: fmt.Sprint("c", g.columns)}
+	column := inputColumn{name: fmt.Sprint("column", g.columns)}
 	for i := range column.cells {
 		column.cells[i] = cell()
 	}
@@ -295,6 +296,7 @@ func (g *generator) trialOf(f *builtin.Function, depth int) trial {
 		tr.expression = combine(types.Bool, "%s IS NOT NULL", g.call(f, 0))
 	case f.Kind == builtin.Scalar:
 		tr.expression = g.call(f, depth)
+		tr.sql = g.disguise(tr.expression)
 	case f.Kind == builtin.Set:
 		tr.expression = g.call(f, 0)
 		tr.shape = "SELECT s.*, n FROM @table, @list WITH ORDINALITY AS s ORDER BY n, ordinality"
@@ -311,6 +313,19 @@ func (g *generator) trialOf(f *builtin.Function, depth int) trial {
 	}
 	return tr
 }
+
+// disguise sometimes makes an expression read its columns from an outer query, or from subqueries and windows.
+func (g *generator) disguise(e expression) string {
+	switch g.IntN(16) {
+	case 0:
+		return "(SELECT " + e.sql + ")"
+	case 1:
+		return columnName.ReplaceAllString(e.sql, g.oneOf("(SELECT $0)|first_value($0) OVER (PARTITION BY n)"))
+	}
+	return e.sql
+}
+
+var columnName = regexp.MustCompile(`\bcolumn\d+\b`)
 
 func (g *generator) aggregate(f *builtin.Function) (e expression, shape string) {
 	e = g.call(f, 0)

@@ -64,8 +64,8 @@ func intervals() []Entry {
 		{"+(interval, interval) interval", sum(" + ")},
 		{"-(interval, interval) interval", sum(" - ")},
 		{"-(interval) interval", SQL(a.negated().interval())},
-		{"*(interval, float8) interval", func(c *Call) (string, error) { return scaleInterval(c.Args[0].SQL, "*", c.Args[1].SQL), nil }},
-		{"*(float8, interval) interval", func(c *Call) (string, error) { return scaleInterval(c.Args[1].SQL, "*", c.Args[0].SQL), nil }},
+		{"*(interval, float8) interval", multiplyInterval},
+		{"*(float8, interval) interval", swapped(multiplyInterval)},
 		{"/(interval, float8) interval", func(c *Call) (string, error) {
 			return Let(func(v ...string) string {
 				return checkDivisor(Expand("$2 = 0 AND $1 IS NOT NULL", v...), scaleInterval(v[0], "/", v[1]))
@@ -93,6 +93,20 @@ func makeInterval(c *Call) (string, error) {
 	args := append(sqlOf(c.Args), "0", "0", "0", "0", "0", "0", "0")
 	micros := "3600000000 * $5 + 60000000 * CAST($6 AS BIGINT) + CAST($7 * 1e6 AS BIGINT)"
 	return Expand(intervalParts{"12 * $1 + $2", "7 * $3 + $4", micros}.interval(), args...), nil
+}
+
+// multiplyInterval has a faster way for a constant and a whole number, as in n * INTERVAL '1 day'.
+func multiplyInterval(c *Call) (string, error) {
+	s, isConstant := c.Args[0].span()
+	if !isConstant {
+		return scaleInterval(c.Args[0].SQL, "*", c.Args[1].SQL), nil
+	}
+
+	times := func(n int64) string { return fmt.Sprintf("%d * $1", n) }
+	return Let(func(factor ...string) string {
+		whole := intervalParts{times(s.months), times(s.days), times(s.micros)}.interval()
+		return Expand("CASE WHEN $1 = trunc($1) THEN "+whole+" ELSE $2 END", factor[0], scaleInterval(c.Args[0].SQL, "*", factor[0]))
+	}, c.Args[1].SQL), nil
 }
 
 // scaleInterval multiplies or divides. The fraction of the months becomes days, and that of the days becomes seconds.

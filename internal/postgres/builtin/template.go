@@ -74,6 +74,7 @@ func Expand(template string, args ...string) string {
 
 func isRepeatable(sql string) bool {
 	isCostly := strings.Contains(sql, "json_extract(") || strings.Contains(sql, "printf(") || strings.Contains(sql, "regexp_")
+	isCostly = isCostly || strings.Count(sql, "timezone(") > strings.Count(sql, "timezone('UTC'") // UTC stands only for infinities.
 	return len(sql) <= maxRepeatedBytes && !isCostly && !IsRooted(sql)
 }
 

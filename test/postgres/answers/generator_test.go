@@ -71,7 +71,7 @@ type generator struct {
 func newGenerator(s source) *generator {
 	g := &generator{source: s, producers: map[uint32][]*builtin.Function{}}
 	for _, t := range types.All() {
-		if samples[poolOf(t.Name)] != nil {
+		if samples[poolOf(t.Name)] != nil && t.Name != "xid" { // That has only an equality.
 			g.scalars = append(g.scalars, t)
 		}
 	}

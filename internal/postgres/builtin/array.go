@@ -3,6 +3,7 @@ package builtin
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
@@ -16,12 +17,16 @@ func init() { arrays = behavior{parse: parseArray, print: printArray} }
 // maxListedElements is the length up to which a constant's elements stand in the SQL.
 const maxListedElements = 64
 
+var hasBounds = regexp.MustCompile(`^\s*(\[[-\d]+:|\{\s*\{)`)
+
 // arrayLiteral is the input function of arrays. The elements have the form of Loosened.
 func (e *Env) arrayLiteral(text string, element types.Type) (string, error) {
+	if hasBounds.MatchString(text) {
+		return "", Unsupported("arrays with more than one dimension, or with bounds")
+	}
 	texts, err := types.SplitTextArray(text)
 	if err != nil {
-		return "", sqlstate.New(sqlstate.InvalidTextRepresentation, "malformed array literal: %.200q", text).
-			WithHint("An array has one dimension, as in {1,2}.")
+		return "", sqlstate.New(sqlstate.InvalidTextRepresentation, "malformed array literal: %.200q", text)
 	}
 	if len(texts) > maxListedElements {
 		return e.longArray(texts, element)

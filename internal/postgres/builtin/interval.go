@@ -10,9 +10,7 @@ import (
 func init() { register(intervals) }
 
 // intervalParts has SQL for the three numbers of an interval.
-//
-// Entries compute with these. DuckDB takes the constants '1 month' and '30 days' for the same, and would compute only
-// one of two expressions that differ in nothing else.
+// Entries compute with these, since DuckDB cannot tell '1 month' from '30 days'. See intervalConstant.
 type intervalParts struct{ months, days, micros string }
 
 // partsOf repeats its argument, which must be a name of Let or a placeholder.
@@ -51,7 +49,14 @@ func (p intervalParts) negated() intervalParts {
 
 // length returns the microseconds by which intervals are compared, with 30 days in a month.
 func (p intervalParts) length() string {
-	return fmt.Sprintf("(CAST(30 * %s + %s AS HUGEINT) * %d + %s)", p.months, p.days, microsPerDay, p.micros)
+	return fmt.Sprintf("(CAST(30 * CAST(%s AS BIGINT) + %s AS HUGEINT) * %d + %s)", p.months, p.days, microsPerDay, p.micros)
+}
+
+func intervalKey(v Value) string {
+	if s, isConstant := v.span(); isConstant {
+		return s.parts().length()
+	}
+	return Expand(partsOf("$1").length(), v.SQL)
 }
 
 func intervals() []Entry {
@@ -105,14 +110,18 @@ func multiplyInterval(c *Call) (string, error) {
 	times := func(n int64) string { return fmt.Sprintf("%d * $1", n) }
 	return Let(func(factor ...string) string {
 		whole := intervalParts{times(s.months), times(s.days), times(s.micros)}.interval()
-		return Expand("CASE WHEN $1 = trunc($1) THEN "+whole+" ELSE $2 END", factor[0], scaleInterval(c.Args[0].SQL, "*", factor[0]))
+		return Expand("CASE WHEN $1 = trunc($1) THEN "+whole+" ELSE $2 END", factor[0], scaleParts(s.parts(), "NULL", "*", factor[0]))
 	}, c.Args[1].SQL), nil
 }
 
 // scaleInterval multiplies or divides. The fraction of the months becomes days, and that of the days becomes seconds.
 // Both are first rounded to six digits.
 func scaleInterval(interval, operator, factor string) string {
-	p := partsOf("$1")
+	return scaleParts(partsOf("$1"), interval, operator, factor)
+}
+
+// scaleParts takes parts that are numbers, or templates of the interval.
+func scaleParts(p intervalParts, interval, operator, factor string) string {
 	scaled := Expand(fmt.Sprintf("[%s %s $2, %s %[2]s $2, %[4]s %[2]s $2]", p.months, operator, p.days, p.micros), interval, factor)
 	return Let(func(v ...string) string {
 		return Let(func(days ...string) string {

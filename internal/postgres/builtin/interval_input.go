@@ -79,7 +79,28 @@ func (e *Env) IntervalLiteral(text string, modifier int32) (Value, error) {
 	plain := fmt.Sprintf("%d months %d days %d microseconds", s.months, s.days, s.micros)
 	t := types.Interval
 	t.Modifier = modifier
-	return Value{SQL: s.parts().interval(), Type: t, Constant: &plain}, nil
+	return Value{SQL: e.intervalConstant(s), Type: t, Constant: &plain}, nil
+}
+
+// intervalConstant hides a constant in a subquery if the statement has another of the same length, as '1 month' and
+// '30 days' are. DuckDB takes these for the same, and would compute only one of two expressions that differ in nothing else.
+func (e *Env) intervalConstant(s span) string {
+	if e.spans == nil {
+		e.spans = map[span]span{}
+	}
+
+	length := span{days: 30*s.months + s.days + s.micros/microsPerDay, micros: s.micros % microsPerDay}
+	if length.micros < 0 {
+		length = span{days: length.days - 1, micros: length.micros + microsPerDay}
+	}
+	if _, isKnown := e.spans[length]; !isKnown {
+		e.spans[length] = s
+	}
+
+	if e.spans[length] != s {
+		return "(SELECT " + s.parts().interval() + ")"
+	}
+	return s.parts().interval()
 }
 
 // modified is modifyInterval in the broker.

@@ -87,11 +87,12 @@ func formatNumber(c *Call) (string, error) {
 		return Let(func(d ...string) string {
 			return fmt.Sprintf("%s || %s || %s", c.Quote(t.before), t.signed(v[0], t.grouped(d[0])), c.Quote(t.after))
 		}, digits)
-	}, c.roundedText(c.Args[0], len(t.fraction))), nil
+	}, c.roundedText(c.Args[0], t)), nil
 }
 
-// roundedText returns a number's text with a count of digits after its point.
-func (c *Call) roundedText(number Value, scale int) string {
+// roundedText returns a number's text with as many digits after its point as a template has.
+func (c *Call) roundedText(number Value, t numberTemplate) string {
+	scale := len(t.fraction)
 	if !number.Type.Is(types.Float4, types.Float8) {
 		return NumericText(c.Apply("round", c.As(number, types.Numeric), c.keep(c.Literal(fmt.Sprint(scale), types.Int4))))
 	}
@@ -101,12 +102,13 @@ func (c *Call) roundedText(number Value, scale int) string {
 	if number.Type.Is(types.Float4) {
 		kept = 6
 	}
+	room := fmt.Sprintf("greatest(%d - length(printf('%%.0f', abs($1))), 0)", kept)
 	isOther := "NOT isfinite($1)"
-	if scale > 0 {
-		isOther += fmt.Sprintf(" OR length(printf('%%.0f', abs($1))) + %d > %d", scale, kept)
+	if t.after+t.trailingSign != "" {
+		isOther += fmt.Sprintf(" OR %s < %d", room, scale)
 	}
-	return Expand(Check(isOther, sqlstate.FeatureNotSupported, "korvet does not support to_char of a float with more digits than it keeps",
-		fmt.Sprintf("printf('%%.%df', $1)", scale)), "CAST("+number.SQL+" AS DOUBLE)")
+	return Expand(Check(isOther, sqlstate.FeatureNotSupported, "korvet does not support to_char of this float with this template",
+		fmt.Sprintf("printf('%%.' || least(%s, %d) || 'f', $1)", room, scale)), "CAST("+number.SQL+" AS DOUBLE)")
 }
 
 // digits returns a character for each whole digit of the template, which may be a space, and then the fraction with its point.
@@ -126,12 +128,12 @@ func (t numberTemplate) digits(number string) string {
 	}
 
 	fits := fmt.Sprintf(`lpad(%s, %d, ' ')`, whole, width)
-	overflow := strings.Repeat("#", width)
+	overflow := Quote(strings.Repeat("#", width))
 	if t.fraction != "" {
-		fits += ` || '.' || ` + fraction
-		overflow += "." + strings.Repeat("#", len(t.fraction))
+		fits += ` || regexp_extract($1, '\.') || ` + fraction
+		overflow += ` || '.' || repeat('#', length(split_part($1, '.', 2)))`
 	}
-	return Expand(fmt.Sprintf(`CASE WHEN length(split_part($1, '.', 1)) > %d THEN '%s' ELSE %s END`, width, overflow, fits), "ltrim("+number+", '-')")
+	return Expand(fmt.Sprintf(`CASE WHEN length(split_part($1, '.', 1)) > %d THEN %s ELSE %s END`, width, overflow, fits), "ltrim("+number+", '-')")
 }
 
 var digitsOrSeparator = regexp.MustCompile(`[90]+|.`)
@@ -168,24 +170,17 @@ func (t numberTemplate) signed(number, digits string) string {
 	sign := func(minus, plus string) string { return either("starts_with("+number+", '-')", minus, plus) }
 
 	touching, apart := "''", "''"
-	switch t.leadingSign + t.trailingSign {
-	case "":
+	switch name := t.leadingSign + t.trailingSign; {
+	case name == "":
 		touching = sign("-", blank)
-	case "PR":
+	case name == "PR":
 		touching, apart = sign("<", blank), sign(">", blank)
-	case "PL":
-		touching, apart = sign("-", " "), sign(blank, "+")
-		if t.isTrimmed {
-			touching = sign("-", "")
-		}
-	case "MI":
+	case name == "PL":
+		touching, apart = sign("-", blank), sign(blank, "+")
+	case name == "MI":
 		apart = sign("-", blank)
-	case t.leadingSign:
-		if t.leadingSign == "S" {
-			touching = sign("-", "+")
-			break
-		}
-		fallthrough
+	case t.leadingSign == "S":
+		touching = sign("-", "+")
 	default:
 		apart = sign("-", "+")
 	}

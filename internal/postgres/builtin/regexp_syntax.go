@@ -128,9 +128,6 @@ func translateRegexp(pattern, flags string, isTest bool) (expression, error) {
 	}
 
 	var source strings.Builder
-	if r.ignoresCase {
-		source.WriteString("(?i)")
-	}
 	for r.skipComments(); r.rest != "" && r.err == nil; r.skipComments() {
 		source.WriteString(r.piece())
 	}
@@ -179,7 +176,7 @@ func (r *regexpReader) skipComments() {
 // piece translates an atom with its quantifier, or what cannot have one.
 func (r *regexpReader) piece() string {
 	if r.isQuoted {
-		return regexpRune(r.next())
+		return r.literal(r.next())
 	}
 	if quantifier.MatchString(r.rest) || len(r.rest) > 1 && r.rest[0] == '{' && r.rest[1] >= '0' && r.rest[1] <= '9' {
 		r.fail(errRegexp("quantifier operand invalid"))
@@ -274,7 +271,7 @@ func (r *regexpReader) atom() string {
 	case char == '[':
 		return r.brackets()
 	case char != '\\':
-		return regexpRune(char)
+		return r.literal(char)
 	}
 
 	for letter, name := range classEscapes {
@@ -285,7 +282,7 @@ func (r *regexpReader) atom() string {
 			return "[^" + classes[name] + "]"
 		}
 	}
-	return regexpRune(r.escape())
+	return r.literal(r.escape())
 }
 
 // escape returns the character for what follows a backslash.
@@ -345,12 +342,39 @@ func (r *regexpReader) member(isFirst bool, members, complements []string) (_, _
 		return append(members, class), complements
 	}
 
-	member := regexpRune(r.character())
+	first := r.character()
+	last := first
 	if startsRange() {
 		r.skip("-")
-		member += "-" + regexpRune(r.character())
+		last = r.character()
 	}
-	return append(members, member), complements
+	return append(members, regexpRune(first)+"-"+regexpRune(last)+r.otherCases(first, last)), complements
+}
+
+func (r *regexpReader) literal(char rune) string {
+	if others := r.otherCases(char, char); others != "" {
+		return "[" + regexpRune(char) + others + "]"
+	}
+	return regexpRune(char)
+}
+
+// otherCases returns what else a range matches if case is ignored. RE2's own option would match more, such as ſ for s.
+func (r *regexpReader) otherCases(first, last rune) string {
+	if !r.ignoresCase {
+		return ""
+	}
+
+	var others strings.Builder
+	for _, cased := range unicode.CaseRanges {
+		for char := max(first, rune(cased.Lo)); char <= min(last, rune(cased.Hi)); char++ {
+			for _, other := range []rune{unicode.ToLower(char), unicode.ToUpper(char)} {
+				if other < first || other > last {
+					others.WriteRune(other)
+				}
+			}
+		}
+	}
+	return others.String()
 }
 
 func (r *regexpReader) class() (members string, isComplement bool) {

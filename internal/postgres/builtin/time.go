@@ -18,14 +18,14 @@ func timeBehaviors() map[string]behavior {
 		"timestamp":   {read: readTime(types.Timestamp), parse: parseMoment, print: printMoment, modify: modifyTimestamp("make_timestamp")},
 		"timestamptz": {read: readTime(types.Timestamptz), parse: parseMoment, print: printMoment, modify: modifyTimestamp("make_timestamptz")},
 		"interval": {
-			read: func(_ *Env, text string) (string, error) {
+			read: func(e *Env, text string) (string, error) {
 				s, err := readSpan(text, -1)
-				return s.parts().interval(), err
+				return e.intervalConstant(s), err
 			},
 			parse:  parseInterval,
 			print:  printInterval,
 			modify: modifyInterval,
-			key:    func(v Value) string { return Expand(partsOf("$1").length(), v.SQL) },
+			key:    intervalKey,
 		},
 	}
 }
@@ -147,14 +147,24 @@ func parseMoment(c *Call) (string, error) {
 }
 
 func (c *Call) parseAnyMoment(text string) string {
-	iso := `regexp_replace(regexp_replace(regexp_replace($1, '^\s*(\d\d?)/(\d\d?)/(\d{4})( |$)', '\3-\1-\2\4'),
-		'^\s*(\d{4})/(\d\d?)/(\d\d?)( |$)', '\1-\2-\3\4'), '^\s*(\d{4})(\d\d)(\d\d)( |$)', '\1-\2-\3\4')`
-	groups := Expand(`regexp_extract(`+iso+`, '^(?i)\s*(\d{4,6})-(\d\d?)-(\d\d?)(?:(?: +|t)`+clockPattern+`)?( bc)?\s*$',
+	// Each form becomes ISO's, in which a month's name follows a tilde.
+	iso := "$1"
+	for _, form := range [][2]string{
+		{`(\d\d?)/(\d\d?)/(\d{4})`, `\3-\1-\2`},
+		{`(\d{4})/(\d\d?)/(\d\d?)`, `\1-\2-\3`},
+		{`(\d{4})(\d\d)(\d\d)`, `\1-\2-\3`},
+		{`(` + monthNames + `) (\d\d?),? (\d{4})`, `\3-~\1-\2`},
+		{`(\d\d?) (` + monthNames + `) (\d{4})`, `\3-~\2-\1`},
+		{`(\d\d?)-(` + monthNames + `)-(\d{4})`, `\3-~\2-\1`},
+	} {
+		iso = fmt.Sprintf(`regexp_replace(%s, '^(?i)\s*%s( |$)', '%s\4')`, iso, form[0], form[1])
+	}
+	groups := Expand(`regexp_extract(`+iso+`, '^(?i)\s*(\d{4,6})-(\d\d?|~[a-z]+)-(\d\d?)(?:(?: +|t)`+clockPattern+`)?( bc)?\s*$',
 		['year', 'month', 'day', `+clockGroups+`, 'era'])`, text)
 
 	return Let(func(g ...string) string {
 		date := makeDate(Expand(`CAST($1['year'] AS INTEGER) * CASE WHEN $1['era'] = '' THEN 1 ELSE -1 END`, g...),
-			Expand(`CAST($1['month'] AS INTEGER)`, g...), Expand(`CAST($1['day'] AS INTEGER)`, g...))
+			Expand(`coalesce(TRY_CAST($1['month'] AS INTEGER), `+monthNumber("$1['month'][2:]")+`)`, g...), Expand(`CAST($1['day'] AS INTEGER)`, g...))
 		value := fmt.Sprintf("(CAST(%s AS TIMESTAMP) + to_microseconds(%s))", date, checkedClock(g[0]))
 
 		switch {
@@ -170,6 +180,11 @@ func (c *Call) parseAnyMoment(text string) string {
 		}
 		return checkForm(c.Result, text, g[0]+"['year']", value)
 	}, groups)
+}
+
+// monthNumber returns the number for a month's name. It is 1 for the empty text.
+func monthNumber(name string) string {
+	return "(strpos('jan feb mar apr may jun jul aug sep oct nov dec', lower(left(" + name + ", 3))) + 3) // 4"
 }
 
 // makeDate takes a negative year for one before Christ. DuckDB fails for a month or a day that does not exist.

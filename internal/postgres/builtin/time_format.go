@@ -2,11 +2,14 @@ package builtin
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 )
 
@@ -205,10 +208,36 @@ func (c *Call) printZone(p *printer, pattern timePattern) (isKnown bool) {
 	case pattern.keyword == "TZM":
 		p.add("%02d", "abs($2) // 60 % 60")
 	case pattern.keyword == "TZ" && c.Args[0].Type.Is(types.Timestamp):
-	case pattern.keyword == "TZ" && slices.Contains([]string{"UTC", "Etc/UTC"}, c.location().String()):
-		p.add("%s", spelledLike(pattern.spelling, either("$2 = 0", "UTC", "")))
+	case pattern.keyword == "TZ" && !strings.HasPrefix(c.location().String(), "Etc/GMT"): // Such a zone stands for several spellings.
+		p.add("%s", spelledLike(pattern.spelling, abbreviation(c.location())))
 	default:
 		return false
 	}
 	return true
+}
+
+// abbreviation returns a template for a zone's abbreviation. It knows those that an offset has always had in this century.
+func abbreviation(location *time.Location) string {
+	const firstYear, lastYear = 2000, 2100
+	names := map[int]string{}
+	for month := range 12 * (lastYear - firstYear) {
+		name, offset := time.Date(firstYear, time.Month(month), 1, 0, 0, 0, 0, location).Zone()
+		if earlier, isKnown := names[offset]; isKnown && earlier != name {
+			name = ""
+		}
+		names[offset] = name
+	}
+
+	choice := "CASE $2"
+	for _, offset := range slices.Sorted(maps.Keys(names)) {
+		choice += fmt.Sprintf(" WHEN %d THEN %s", offset, Quote(names[offset]))
+	}
+	choice += " ELSE '' END"
+
+	isUnknown := "$2 IS NOT NULL AND " + choice + " = ''"
+	if !zoneOf(location).isFixed {
+		isUnknown += fmt.Sprint(" OR year($1) < ", firstYear)
+	}
+	return Check(isUnknown, sqlstate.FeatureNotSupported, "korvet does not know the zone's abbreviation at this time",
+		"CASE WHEN $2 IS NOT NULL THEN "+choice+" END")
 }

@@ -149,7 +149,7 @@ func (s scanned) date() string {
 	}
 	month := s.number("month", "1")
 	if s.has("monthname") {
-		month = "(strpos('" + scannedFields["MON"].pattern + "', lower(left(" + s.text("monthname") + ", 3))) + 3) // 4"
+		month = monthNumber(s.text("monthname"))
 	}
 
 	date := makeDate("("+year+")", "("+month+")", s.number("day", "1"))

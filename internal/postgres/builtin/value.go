@@ -64,6 +64,8 @@ type Env struct {
 	// Variables has the texts that Variable has been given, for engine.Translation.
 	Variables map[string]string
 	names     map[string]string // of the variables, by their texts
+
+	spans map[span]span // the first constant interval of each length, by that length
 }
 
 // Extension has the functions and casts that depend on a session or its tables.

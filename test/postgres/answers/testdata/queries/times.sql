@@ -127,3 +127,11 @@ SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY ended - started) FROM trips
 
 -- an offset after an abbreviation, which counts westwards
 SELECT '2026-07-01 10:00:00 UTC+2'::timestamptz
+
+-- intervals of one length stay apart
+SELECT started + '1 day', started + '24 hours', day + interval '1 month', day + interval '30 days',
+    coalesce(nullif(ended - started, ended - started), '1 month') AS month, coalesce(nullif(ended - started, ended - started), '30 days') AS days
+FROM trips ORDER BY id
+
+-- the modifier of an interval says what a bare number means
+SELECT interval '90' day, interval '1:30' minute to second, interval '1-2' year to month, interval '1 2:03:04.567' day to second(1)

@@ -23,10 +23,14 @@ func init() {
 		func() []CastEntry { return nil })
 }
 
+// spacedPair matches two digits of a bytea's text, and the spaces that may come before them.
+var spacedPair = regexp.MustCompile(`(?s)[ \t\n\r]*([^ \t\n\r].)`)
+
 func readBytea(e *Env, text string) (string, error) {
 	plain := text
 	if strings.HasPrefix(text, `\x`) {
-		plain = strings.Join(strings.Fields(text), "")
+		plain = spacedPair.ReplaceAllString(text[2:], "$1")
+		plain = `\x` + strings.TrimRight(plain, " \t\n\r")
 	}
 	blob, err := decodeBytea([]byte(plain), false)
 	if err != nil {

@@ -99,7 +99,7 @@ func printOffset(seconds string, hasSeconds bool) string {
 
 // These read the texts that are no constants. They know fewer forms than the input functions.
 const (
-	clockPattern = `(\d\d?):([0-5]?\d)(?::([0-5]?\d|60)(\.\d{1,20})?)?(?: *([ap]m))?` +
+	clockPattern = `(\d\d?):([0-5]?\d)(?::([0-5]?\d|60)(\.\d{1,20})?)?(?: *([ap]m)(?: |$))?` +
 		`(?: *(z|utc|gmt|[-+](?:0\d|1[0-5])(?:[0-5]\d|(?::[0-5]\d){0,2})))?`
 	clockGroups = `'hour', 'minute', 'second', 'fraction', 'half', 'zone'`
 

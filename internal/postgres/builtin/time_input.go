@@ -67,7 +67,7 @@ func matchMoment(text string) map[string]string {
 		for i, name := range form.SubexpNames() {
 			parts[name] += match[i]
 		}
-		if parts["zone"] == "" || parts["gap"] != "" || parts["hour"] != "" {
+		if parts["zone"] == "" || parts["gap"] != "" || (parts["hour"] != "" && parts["half"] == "") {
 			return parts
 		}
 	}

@@ -79,7 +79,7 @@ var mistakes = []struct {
 	{regexp.MustCompile(`^Binder Error: \w+ term out of range`), InvalidColumnReference},
 	{regexp.MustCompile(`^Binder Error: (Subquery returns|Set operations)`), SyntaxError},
 	{regexp.MustCompile(`^Binder Error`), SyntaxErrorOrAccessRule},
-	{regexp.MustCompile(`^Conversion Error: (date|time\w*) field value out of range`), DatetimeFieldOverflow},
+	{regexp.MustCompile(`^Conversion Error: ((date|time\w*) field value|Date) out of range`), DatetimeFieldOverflow},
 	{regexp.MustCompile(`^Conversion Error: (invalid (date|time)|.* to INTERVAL)`), InvalidDatetimeFormat},
 	{regexp.MustCompile(`^(Out of Range Error|Conversion Error: .*out of range)`), NumericValueOutOfRange},
 	{regexp.MustCompile(`^(Conversion Error|Invalid Input Error: Malformed JSON)`), InvalidTextRepresentation},

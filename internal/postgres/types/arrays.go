@@ -101,7 +101,7 @@ var (
 	errMalformedArray = errors.New("the array is malformed, or has more than one dimension")
 
 	// textElement matches an element in quotes or without, and what follows it.
-	textElement = regexp.MustCompile(`^(?s)\s*(?:"((?:[^"\\]|\\.)*)"|((?:[^"\\{},]|\\.)+?))\s*(,|$)`)
+	textElement = regexp.MustCompile(`^(?s)\s*(?:"((?:[^"\\]|\\.)*)"|((?:[^"\\{},\s]|\\.)(?:[^"\\{},]|\\.)*?))\s*(,|$)`)
 	escaped     = regexp.MustCompile(`(?s)\\(.)`)
 )
 

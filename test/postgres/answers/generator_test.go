@@ -295,8 +295,7 @@ func (g *generator) trialOf(f *builtin.Function, depth int) trial {
 	case isVolatile(f):
 		tr.expression = combine(types.Bool, "%s IS NOT NULL", g.call(f, 0))
 	case f.Kind == builtin.Scalar:
-		tr.expression = g.call(f, depth)
-		tr.sql = g.disguise(tr.expression)
+		tr.expression = g.disguisedCall(f, depth)
 	case f.Kind == builtin.Set:
 		tr.expression = g.call(f, 0)
 		tr.shape = "SELECT s.*, n FROM @table, @list WITH ORDINALITY AS s ORDER BY n, ordinality"
@@ -314,15 +313,20 @@ func (g *generator) trialOf(f *builtin.Function, depth int) trial {
 	return tr
 }
 
-// disguise sometimes makes an expression read its columns from an outer query, or from subqueries and windows.
-func (g *generator) disguise(e expression) string {
-	switch g.IntN(16) {
-	case 0:
-		return "(SELECT " + e.sql + ")"
-	case 1:
-		return columnName.ReplaceAllString(e.sql, g.oneOf("(SELECT $0)|first_value($0) OVER (PARTITION BY n)"))
+// disguisedCall sometimes reads its columns from an outer query, or through subqueries and windows.
+func (g *generator) disguisedCall(f *builtin.Function, depth int) expression {
+	if !g.onceIn(8) {
+		return g.call(f, depth)
 	}
-	return e.sql
+
+	g.hasTwins = false // DuckDB runs a subquery once for equal values of the outer query.
+	e := g.call(f, depth)
+	if g.onceIn(2) {
+		e.sql = "(SELECT " + e.sql + ")"
+		return e
+	}
+	e.sql = columnName.ReplaceAllString(e.sql, g.oneOf("(SELECT $0)|first_value($0) OVER (PARTITION BY n)"))
+	return e
 }
 
 var columnName = regexp.MustCompile(`\bcolumn\d+\b`)
@@ -353,7 +357,9 @@ func (g *generator) aggregate(f *builtin.Function) (e expression, shape string) 
 func (g *generator) targets() map[string]func(depth int) trial {
 	makers := map[string]func(int) trial{}
 	for _, f := range builtin.Functions() {
-		makers[f.Signature] = func(depth int) trial { return g.trialOf(f, depth) }
+		if f.Name != "pg_get_keywords" { // It lists only the words that need quotes, which is what tools ask for.
+			makers[f.Signature] = func(depth int) trial { return g.trialOf(f, depth) }
+		}
 	}
 
 	addCast := func(from, to types.Type) {

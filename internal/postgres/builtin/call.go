@@ -13,6 +13,7 @@ type Call struct {
 	*Env
 	Function *Function
 	Args     []Value
+	Given    []Value // the arguments before their casts
 	Clauses  Clauses
 
 	// Result is the type of the call. An emitter may refine it, as by a numeric's scale, but never changes its OID.
@@ -110,7 +111,7 @@ func (e *Env) newCall(f *Function, args []Value, clauses Clauses) (*Call, error)
 		return nil, err
 	}
 
-	c := &Call{Env: e, Function: f, Clauses: clauses, Result: instance(f.Result, element)}
+	c := &Call{Env: e, Function: f, Given: args, Clauses: clauses, Result: instance(f.Result, element)}
 	for i, arg := range args {
 		declared := instance(f.arg(i), element)
 		switch {

@@ -3,7 +3,6 @@ package builtin
 import (
 	"fmt"
 	"regexp"
-	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
@@ -28,21 +27,13 @@ func textBehaviors() map[string]behavior {
 			},
 			key: func(v Value) string { return Expand(unpadded, v.SQL) },
 		},
-		"name": {
-			read: func(e *Env, text string) (string, error) {
-				return e.Quote(strings.ToValidUTF8(text[:min(len(text), maxNameBytes)], "")), nil
-			},
-			print: same,
-		},
+		"name": {read: read, print: same}, // A constant is not cut, since it may be the long name of a topic.
 		"char": {read: readChar, print: same},
 		"uuid": {read: readUUID, parse: parseUUID, print: SQL("CAST($1 AS VARCHAR)")},
 	}
 }
 
-const (
-	unpadded     = "rtrim($1, ' ')"
-	maxNameBytes = 63
-)
+const unpadded = "rtrim($1, ' ')"
 
 func textCasts() []CastEntry {
 	name := Check("strlen($1) > 63 AND strlen(left($1, 63)) > 63", sqlstate.FeatureNotSupported,

@@ -112,6 +112,9 @@ func subjectOf(node *ast.Node) reference {
 	return column
 }
 
+// maxValueBytes bounds the memory of a filter, since each condition may have the same long parameter.
+const maxValueBytes = 64 << 10
+
 // constants returns the values in an expression, if it has nothing else that could make another name of them.
 func (c *conditions) constants(expression *ast.Node) (values []string, ok bool) {
 	const keepValues = "text varchar name oid int8 int4 regclass regnamespace to_regclass parse_ident"
@@ -131,7 +134,7 @@ func (c *conditions) constants(expression *ast.Node) (values []string, ok bool) 
 				isRead[n.ParamRef.Number] = true
 				text, isValid := c.parameter(int(n.ParamRef.Number))
 				values = append(values, text)
-				ok = ok && isValid
+				ok = ok && isValid && len(text) <= maxValueBytes
 			}
 		case *ast.Node_TypeCast:
 			ok = ok && keepsValue(n.TypeCast.TypeName.Names) && n.TypeCast.TypeName.Typmods == nil

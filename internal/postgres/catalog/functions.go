@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
 )
 
 // This file has the functions that tell about the session and the catalog.
@@ -94,6 +95,7 @@ func objectFunctions() []builtin.Entry {
 		{Signature: "nullable pg_typeof(any) regtype", Emit: typeOfArgument},
 
 		{Signature: "pg_size_pretty(int8) text", Emit: prettySize},
+		{Signature: "pg_size_pretty(numeric) text", Emit: prettySize},
 
 		template("pg_encoding_to_char(int4) name", "CASE WHEN $1 = 6 THEN 'UTF8' WHEN $1 <> 6 THEN '' END"),
 		template("pg_char_to_encoding(name) int4", "CASE WHEN upper($1) IN ('UTF8', 'UTF-8') THEN 6 WHEN $1 IS NOT NULL THEN -1 END"),
@@ -132,7 +134,7 @@ func isTableVisible(r *Reading, c *builtin.Call) (string, error) {
 
 // typeOfArgument still computes its argument, which may be an aggregate or a set.
 func typeOfArgument(c *builtin.Call) (string, error) {
-	return c.Expand(fmt.Sprintf("CAST(CASE WHEN $1 IS NULL THEN %d ELSE %[1]d END AS UINTEGER)", c.Args[0].Type.OID)), nil
+	return c.Expand(fmt.Sprintf("CAST(CASE WHEN $1 IS NULL THEN %d ELSE %[1]d END AS UINTEGER)", c.Given[0].Type.OID)), nil
 }
 
 // prettySize takes the first unit of which there are fewer than 10,240, and rounds halves away from zero.
@@ -142,7 +144,7 @@ func prettySize(c *builtin.Call) (string, error) {
 		halves := fmt.Sprintf("($1 // %d)", 1<<(10*i+9))
 		cases += fmt.Sprintf(" WHEN abs(%s) < 20479 OR %t THEN (%[1]s + sign($1)) // 2 || ' %[3]s'", halves, unit == "PB", unit)
 	}
-	return c.Expand(cases + " END"), nil
+	return builtin.Expand(cases+" END", c.As(c.Args[0], types.Int8).SQL), nil
 }
 
 // absentFunctions describe what korvet lacks or does not know, such as comments, indexes and sizes. All give NULL.

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
@@ -22,6 +23,8 @@ type directory struct {
 	missing sqlstate.Code // the error for an unknown name
 	names   map[uint32]string
 	oids    map[string]uint32 // by each spelling
+
+	namesSQL, oidsSQL func() string // the two maps in DuckDB, to which they travel only if a query needs them
 }
 
 func newDirectory(kind string, missing sqlstate.Code) *directory {
@@ -36,14 +39,15 @@ func (d *directory) add(oid uint32, printed string, spellings ...string) {
 	}
 }
 
-// decoration matches what makes no other name of a spelling: quotes, the system schema, and a type's modifiers.
-const decoration = `^\s*"?pg_catalog"?\.|^\s+|\s+$|"|\s*\([\d\s,]*\)`
+// decoration matches what makes no other name of a spelling: quotes, the system schema, and modifiers or arguments.
+const decoration = `^\s*"?pg_catalog"?\.|^\s+|\s+$|"|\s*\([^()]*\)`
 
-var decorationPattern = regexp.MustCompile(decoration)
+var decorationPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(decoration) })
 
 func (d *directory) find(name string) (oid uint32, ok bool) {
-	if oid, ok = d.oids[name]; !ok {
-		oid, ok = d.oids[decorationPattern.ReplaceAllString(strings.ToLower(name), "")]
+	oid, ok = d.oids[name]
+	if !ok {
+		oid, ok = d.oids[decorationPattern().ReplaceAllString(strings.ToLower(name), "")]
 	}
 	return oid, ok
 }
@@ -71,8 +75,14 @@ func (r *Reading) directoryOf(t types.Type) (_ *directory, err error) {
 	default:
 		d = functionDirectory()
 	}
+	if err != nil {
+		return nil, err
+	}
+
+	d.namesSQL = sync.OnceValue(func() string { return r.mapSQL(d.names, "UINTEGER, VARCHAR") })
+	d.oidsSQL = sync.OnceValue(func() string { return r.mapSQL(d.oids, "VARCHAR, UINTEGER") })
 	r.directories[t.OID] = d
-	return d, err
+	return d, nil
 }
 
 func (r *Reading) relationDirectory() (*directory, error) {
@@ -142,7 +152,7 @@ func (r *Reading) nameSQL(t types.Type, oid, otherwise string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return builtin.Expand("coalesce("+r.mapSQL(d.names, "UINTEGER, VARCHAR")+"[$1], "+otherwise+")", oid), nil
+	return builtin.Expand("coalesce("+d.namesSQL()+"[$1], "+otherwise+")", oid), nil
 }
 
 // readReference takes a name, or an OID in digits.
@@ -157,7 +167,7 @@ func (r *Reading) readReference(text builtin.Value, t types.Type) (builtin.Value
 		return text, err
 	}
 	sql := builtin.Let(func(name ...string) string {
-		oid := "coalesce(" + r.findSQL(d, name[0]) + ", TRY_CAST(" + name[0] + " AS UINTEGER))"
+		oid := "coalesce(" + d.findSQL(name[0]) + ", TRY_CAST(" + name[0] + " AS UINTEGER))"
 		return builtin.Expand(builtin.CheckWith("$1 IS NULL", d.missing, `'`+d.kind+` "' || $2 || '" does not exist'`, "$1"), oid, name[0])
 	}, text.SQL)
 	return builtin.Value{SQL: sql, Type: t}, nil
@@ -183,9 +193,9 @@ func (r *Reading) readConstant(text string, t types.Type) (uint32, error) {
 	return oid, nil
 }
 
-// findSQL is directory.find in DuckDB. It gives NULL for an unknown name.
-func (r *Reading) findSQL(d *directory, name string) string {
-	oids := r.mapSQL(d.oids, "VARCHAR, UINTEGER")
+// findSQL is find in DuckDB. It gives NULL for an unknown name.
+func (d *directory) findSQL(name string) string {
+	oids := d.oidsSQL()
 	return builtin.Expand("coalesce("+oids+"[$1], "+oids+"[regexp_replace(lower($1), '"+decoration+"', '', 'g')])", name)
 }
 
@@ -200,7 +210,7 @@ func toReference(r *Reading, c *builtin.Call) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return r.findSQL(d, c.Args[0].SQL), nil
+	return d.findSQL(c.Args[0].SQL), nil
 }
 
 // formatType puts the modifier of a numeric, a text or a time after the first words of its type's name.

@@ -10,7 +10,7 @@ import (
 // row has texts, integers and nil, which DuckDB casts to the types of their columns.
 type row []any
 
-// filler gives a system relation the columns that differ between its rows.
+// filler gives a system relation the columns that differ between its rows. It may name some that the relation lacks.
 type filler struct {
 	columns string
 	rows    func(*Reading) ([]row, error)

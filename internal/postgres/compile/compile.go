@@ -8,6 +8,7 @@
 package compile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -81,7 +82,8 @@ func Parse(text string) (Statement, error) {
 	if len(tree.Stmts) != 1 {
 		return Statement{}, sqlstate.New(sqlstate.SyntaxError, "the text must have one statement")
 	}
-	return Statement{text, tree.Stmts[0].Stmt}, nil
+	uncut, err := parseLongNames(text)
+	return Statement{text, cmp.Or(uncut, tree.Stmts[0].Stmt)}, err
 }
 
 // Compile leaves the variables that the query's SQL reads in env.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# install.sh python|superset|node|java|psql: brings some of PostgreSQL's clients, in the versions pinned beside it, and prints
-# their folder. Nothing is done when they are there already. psql is the system's, and has no folder.
+# install.sh python|tools|superset|node|java|psql|rails: brings some of PostgreSQL's clients, in the versions pinned beside
+# it, and prints their folder. Nothing is done when they are there already. psql and rails are the system's, and have no folder.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -26,17 +26,24 @@ install_java() {
   mvn -q -B -f "$pins" dependency:copy-dependencies -DoutputDirectory="$dir" -Dbuild.dir="$dir/target"
 }
 
+# need_gem LIBRARY PACKAGE
+need_gem() {
+  ruby -r "$1" -e '' 2>/dev/null || install_package "$2" "Ruby's $1"
+}
+
 mkdir -p "$cache"
 exec 9>"$cache/postgres-clients-install.lock"
 if command -v flock >/dev/null; then flock 9; fi # two test runs at once: the second waits for the first
 
 case ${1:-} in
   python) pins=$here/python/requirements.txt install=install_python ;;
+  tools) pins=$here/python/tools.txt install=install_python ;;
   superset) pins=$here/python/superset.txt install=install_python python_version=3.11 ;; # for its NumPy 1 and pandas 2.1
   node) pins=$here/node/package-lock.json install=install_node ;;
   java) pins=$here/java/pom.xml install=install_java ;;
   psql) need psql postgresql-client; exit ;;
-  *) echo "usage: install.sh python|superset|node|java|psql" >&2; exit 2 ;;
+  rails) need_gem active_record ruby-activerecord; need_gem pg ruby-pg; exit ;;
+  *) echo "usage: install.sh python|tools|superset|node|java|psql|rails" >&2; exit 2 ;;
 esac
 
 dir=$cache/postgres-$1-$(cat "$pins" <(echo "python $python_version") | sha256sum | cut -c1-12)

@@ -34,6 +34,9 @@ func TestPsql(t *testing.T) {
 	expect(t, psql(`\dt+ copied.t*`), "copied|trips|table|ann|permanent|iceberg||")
 	expect(t, psql(`\dn`), "copied|ann", "public|ann")
 	expect(t, psql(`\di`)+psql(`\dv`)+psql(`\df`))
+	for command := range strings.FieldsSeq(`\da \dA+ \db+ \dd \dD+ \des+ \df+ \dL \dO \dp \dP+ \dT+ \du+ \dx \dy \l+`) {
+		psql(command) // It must not fail.
+	}
 	if got := psql(`\l`); !strings.HasPrefix(got, "korvet|ann|UTF8|") {
 		t.Errorf(`\l: %s`, got)
 	}
@@ -56,7 +59,7 @@ func TestPython(t *testing.T) {
 	expect(t, run(t, python, "-c", w.recipe(t, "pandas and SQLAlchemy")), "6.5")
 
 	t.Run("asyncpg", func(t *testing.T) {
-		expect(t, run(t, python, source(t, "python/asynchronous.py"), w.url()), "1 12.30 [2.5]")
+		expect(t, run(t, python, source(t, "python/asynchronous.py"), w.url()), "1 12.30 [2.5]", "trips zones", "7.25")
 	})
 
 	for _, driver := range []string{"psycopg", "psycopg2"} {

@@ -14,5 +14,10 @@ async def main() -> None:
         print(*row)
     await connection.close()
 
+    # The pool resets a connection after each use.
+    async with asyncpg.create_pool(sys.argv[1], min_size=1, max_size=1) as pool:
+        print(await pool.fetchval("SELECT string_agg(tablename, ' ' ORDER BY tablename) FROM pg_tables WHERE schemaname = $1", "public"))
+        print(await pool.fetchval("SELECT max(km) FROM trips"))
+
 
 asyncio.run(main())

@@ -34,18 +34,25 @@ func (e *Env) arrayLiteral(text string, element types.Type) (string, error) {
 
 	elements := make([]string, len(texts))
 	for i, text := range texts {
-		v := Null(element)
-		if text != nil {
-			if v, err = e.Literal(string(text), element); err != nil {
-				return "", err
-			}
-		}
-		if v, err = e.Conform(v, element); err != nil {
+		v, err := e.arrayElement(text, element)
+		if err != nil {
 			return "", err
 		}
 		elements[i] = v.SQL
 	}
 	return fmt.Sprintf("CAST([%s] AS %s[])", strings.Join(elements, ", "), element.DuckDB()), nil
+}
+
+func (e *Env) arrayElement(text []byte, t types.Type) (Value, error) {
+	if text == nil {
+		return Null(t), nil
+	}
+
+	v, err := e.Literal(string(text), t)
+	if err != nil {
+		return v, err
+	}
+	return e.Conform(v, t)
 }
 
 // longArray passes the elements as one text in JSON, and converts them in DuckDB.
@@ -61,7 +68,8 @@ func (e *Env) longArray(texts [][]byte, element types.Type) (string, error) {
 		return "", err
 	}
 
-	array, err := e.Cast(Value{SQL: `from_json(` + e.Variable(string(list)) + `, '["VARCHAR"]')`, Type: types.Text.Array()}, element.Array(), Explicit)
+	array := Value{SQL: `from_json(` + e.Variable(string(list)) + `, '["VARCHAR"]')`, Type: types.Text.Array()}
+	array, err = e.Cast(array, element.Array(), Explicit)
 	return array.SQL, err
 }
 

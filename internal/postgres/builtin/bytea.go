@@ -72,7 +72,8 @@ func byteFunctions() []Entry {
 			{"sha256(bytea) bytea", SQL("unhex(sha256($1))")},
 			{"get_byte(bytea, int4) int4", strictly(Check("$2 < 0 OR $2 >= octet_length($1)", sqlstate.DataException, "index out of valid range",
 				"CAST('0x' || substr(hex($1), 2 * $2 + 1, 2) AS INTEGER)"))},
-			{"position(bytea, bytea) int4", exactly(`(strpos(regexp_replace(hex($1), '..', ' \0', 'g'), regexp_replace(hex($2), '..', ' \0', 'g')) + 2) // 3`)},
+			{"position(bytea, bytea) int4",
+				exactly(`(strpos(regexp_replace(hex($1), '..', ' \0', 'g'), regexp_replace(hex($2), '..', ' \0', 'g')) + 2) // 3`)},
 
 			{"encode(bytea, text) text", byEncoding(map[string]string{
 				"hex": "lower(hex($1))", "base64": `regexp_replace(base64($1), '.{76}', '\0' || chr(10), 'g')`, "escape": toEscapes,
@@ -112,7 +113,7 @@ func byEncoding(templates map[string]string) Emitter {
 func inUTF8(template string) Emitter {
 	return func(c *Call) (string, error) {
 		isOther := "lower($2) NOT IN ('utf8', 'utf-8', 'unicode') AND $1 IS NOT NULL"
-		return c.Expand(c.unlessNull(Check(isOther, sqlstate.FeatureNotSupported, "korvet does not support encodings other than UTF8", template))), nil
+		return strictly(Check(isOther, sqlstate.FeatureNotSupported, "korvet does not support encodings other than UTF8", template))(c)
 	}
 }
 

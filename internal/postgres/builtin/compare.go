@@ -21,6 +21,10 @@ func comparisons() (entries []Entry) {
 		}
 		entries = append(entries, forEach(ordered, Entry{operator + "(T, T) bool", emit})...)
 		entries = append(entries, Entry{operator + "(float4, float8) bool", emit}, Entry{operator + "(float8, float4) bool", emit})
+		for _, pair := range [][2]string{{"date", "timestamp"}, {"date", "timestamptz"}, {"timestamp", "timestamptz"}} {
+			entries = append(entries,
+				Entry{operator + "(" + pair[0] + ", " + pair[1] + ") bool", emit}, Entry{operator + "(" + pair[1] + ", " + pair[0] + ") bool", emit})
+		}
 	}
 	return entries
 }
@@ -45,7 +49,7 @@ func (e *Env) OperandKeys(operator string, a, b Value) (left, right string, _ er
 
 // CommonKeys returns the keys of values in their common type.
 func (e *Env) CommonKeys(values ...Value) ([]string, error) {
-	unified, common, err := e.Unify("comparison", values...)
+	unified, common, err := e.Unify("comparison", e.onLocalClocks(values)...)
 	if err != nil {
 		return nil, err
 	}

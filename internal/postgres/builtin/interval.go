@@ -216,7 +216,8 @@ func parseInterval(c *Call) (string, error) {
 		return "CAST(coalesce(nullif(split_part($1['" + name + "'], '.', 1), ''), '0') AS BIGINT)"
 	}
 	fraction := func(name string, micros int64) string {
-		return fmt.Sprintf(`CASE WHEN contains($1['%s'], '.') THEN CAST(ceil(CAST('0.' || split_part($1['%[1]s'], '.', 2) AS DOUBLE) * %d - 0.5e0) AS BIGINT)
+		return fmt.Sprintf(`CASE WHEN contains($1['%s'], '.') THEN
+			CAST(ceil(CAST('0.' || split_part($1['%[1]s'], '.', 2) AS DOUBLE) * %d - 0.5e0) AS BIGINT)
 			* CASE WHEN starts_with($1['%[1]s'], '-') THEN -1 ELSE 1 END ELSE 0 END`, name, micros)
 	}
 	micros := fmt.Sprintf(`CASE WHEN $1['sign'] = '-' THEN -1 ELSE 1 END * (3600000000 * %s + 60000000 * %s + 1000000 * %s + %s) + %s`,

@@ -210,16 +210,18 @@ func (r *spanReader) readFields(text string, modifier int32) {
 
 // addClock adds a sign, hours, minutes, seconds and a fraction. Two numbers may be minutes and seconds instead.
 func (r *spanReader) addClock(clock []string, prefersMinutes bool) {
-	sign, hours, minutes, seconds, fraction := clock[0], clock[1], clock[2], clock[3], clock[4]
-	if seconds == "" && (prefersMinutes || fraction != "") {
-		hours, minutes, seconds = "0", hours, minutes
+	sign := clock[0]
+	numbers := clock[1:4]
+	fraction := clock[4]
+	if numbers[2] == "" && (prefersMinutes || fraction != "") {
+		numbers = []string{"0", numbers[0], numbers[1]}
 	}
 	r.isMalformed = r.isMalformed || r.micros != 0
-	r.overflows = r.overflows || atoi(minutes) > 59 || atoi(seconds) > 60
+	r.overflows = r.overflows || atoi(numbers[1]) > 59 || atoi(numbers[2]) > 60
 
-	r.add(sign+hours, "hour")
-	r.add(sign+minutes, "minute")
-	r.add(sign+cmp.Or(seconds, "0"), "second")
+	r.add(sign+numbers[0], "hour")
+	r.add(sign+numbers[1], "minute")
+	r.add(sign+cmp.Or(numbers[2], "0"), "second")
 	r.add(fmt.Sprint(sign, fractionMicros(fraction)), "microsecond")
 	r.add("0", "millisecond")
 }

@@ -108,14 +108,18 @@ func similarToRegexp(pattern, escape string) (string, error) {
 			if len(marks) == 0 {
 				return "", sqlstate.New(sqlstate.InvalidEscapeSequence, "a pattern may not have more than two escaped double quotes")
 			}
-			char, marks, isEscaped = marks[0], marks[1:], false
+			char = marks[0]
+			marks = marks[1:]
+			isEscaped = false
 		case isEscaped:
-			char, isEscaped = `\`+char, false
+			char = `\` + char
+			isEscaped = false
 			if class != "" {
 				class += "x"
 			}
 		case char == escape:
-			char, isEscaped = "", true
+			char = ""
+			isEscaped = true
 		case class != "" || char == "[":
 			class += char
 			if isWholeClass(class) {

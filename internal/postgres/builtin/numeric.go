@@ -263,7 +263,8 @@ func leastScale(scale string, numbers ...string) string {
 // logarithmWeight is PostgreSQL's estimate of the position of the first digit of a natural logarithm.
 func logarithmWeight(number string) string {
 	return Expand(`CASE WHEN $1 <= 0 OR $2 = 0 THEN 0 WHEN $1 BETWEEN 0.9e0 AND 1.1e0 THEN CAST(floor(log10(abs($2)) + 1e-9) AS INTEGER)
-		ELSE CAST(trunc(log10(abs(ln($1)))) AS INTEGER) END`, "CAST("+number+" AS DOUBLE)", Expand("CAST($1 AS DOUBLE) - 1 + "+lostDigits, number))
+		ELSE CAST(trunc(log10(abs(ln($1)))) AS INTEGER) END`,
+		"CAST("+number+" AS DOUBLE)", Expand("CAST($1 AS DOUBLE) - 1 + "+lostDigits, number))
 }
 
 func commonLogarithmScale(_ string, v ...string) string { return "16 - " + logarithmWeight(v[0]) }

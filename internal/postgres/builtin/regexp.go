@@ -66,7 +66,9 @@ func (c *Call) subject(e expression, text string) string {
 	if !e.hasEdges {
 		return text
 	}
-	return Expand(Check(`regexp_matches(regexp_replace($1, '[[:ascii:]]+', '', 'g'), `+c.Quote("["+wordCharacters+"]")+`)`, sqlstate.FeatureNotSupported,
+
+	hasOtherLetters := `regexp_matches(regexp_replace($1, '[[:ascii:]]+', '', 'g'), ` + c.Quote("["+wordCharacters+"]") + `)`
+	return Expand(Check(hasOtherLetters, sqlstate.FeatureNotSupported,
 		"korvet does not support these edges of words in a text with letters that are not ASCII", "$1"), text)
 }
 
@@ -245,7 +247,8 @@ func regexpSplit(c *Call) (string, error) {
 		return fmt.Sprintf("string_split(regexp_replace(%s, %s, chr(0), 'g'), chr(0))", text, c.Quote(e.source)), nil
 	}
 	marked := fmt.Sprintf(`regexp_replace(%s, %s, chr(0) || '\0' || chr(0), 'g')`, text, c.Quote(e.source))
-	return `string_split(regexp_replace(regexp_replace(` + marked + `, '^\x00\x00|\x00\x00$', '', 'g'), '\x00[^\x00]*\x00', chr(0), 'g'), chr(0))`, nil
+	marked = `regexp_replace(` + marked + `, '^\x00\x00|\x00\x00$', '', 'g')`
+	return `string_split(regexp_replace(` + marked + `, '\x00[^\x00]*\x00', chr(0), 'g'), chr(0))`, nil
 }
 
 // numberArg returns a constant such as a position. least is also its default.

@@ -193,7 +193,8 @@ func (r *regexpReader) piece() string {
 	}
 
 	const maxCount = 255
-	if atoi(match[1]) > maxCount || atoi(match[2]) > maxCount || len(match[1]) > 1 && match[1][0] == '0' || len(match[2]) > 1 && match[2][0] == '0' {
+	isWrong := func(count string) bool { return atoi(count) > maxCount || (len(count) > 1 && count[0] == '0') }
+	if slices.ContainsFunc(match[1:], isWrong) {
 		r.fail(errRegexp("invalid repetition count(s)"))
 	}
 	r.skip(match[0])

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
@@ -73,10 +74,25 @@ func exactSpread(name string) Emitter {
 			return Let(func(n ...string) string {
 				spread := divideNumbers(n[0], NumericText(c.Apply("*", c.As(rows, types.Numeric), others)))
 				if strings.HasPrefix(name, "stddev") {
-					spread = Let(func(s ...string) string { return approximate("sqrt(CAST("+s[0]+" AS DOUBLE))", Expand(scaleOf, s[0])) }, spread)
+					spread = rootAtScale(spread)
 				}
 				return "CASE WHEN " + others.SQL + " <= 0 THEN NULL WHEN CAST(" + n[0] + " AS DOUBLE) <= 0 THEN '0' ELSE " + spread + " END"
 			}, numerator)
 		}, rows.SQL, sum.SQL, squares.SQL), nil
 	}
+}
+
+// rootAtScale returns a number's square root, with the number's scale. One of few digits is rounded exactly, since the
+// deviation of two values often lies just beside a half.
+func rootAtScale(number string) string {
+	return Let(func(v ...string) string {
+		scale := Expand(scaleOf, v[0])
+		square := scaled(v[0], "2 * "+scale)
+		exact := Let(func(n ...string) string {
+			return Expand("$2 - CAST($2 * $2 - $2 >= $1 AND $2 > 0 AS INTEGER) + CAST($2 * $2 + $2 < $1 AS INTEGER)",
+				n[0], "CAST(sqrt(CAST("+n[0]+" AS DOUBLE)) AS HUGEINT)")
+		}, square)
+		return fmt.Sprintf("CASE WHEN %s + %s <= %d THEN %s ELSE %s END", Expand(significant, v[0]), scale, 2*exactDigits,
+			placePoint(exact, scale), approximate("sqrt(CAST("+v[0]+" AS DOUBLE))", scale))
+	}, number)
 }

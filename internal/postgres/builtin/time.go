@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
@@ -55,6 +56,11 @@ func (e *Env) local(v Value) string {
 
 func onLocal(template string) Emitter {
 	return func(c *Call) (string, error) { return Expand(template, c.local(c.Args[0])), nil }
+}
+
+// timestampOf adds some microseconds to a date's midnight.
+func timestampOf(date, micros string) string {
+	return "(CAST(" + date + " AS TIMESTAMP) + to_microseconds(" + micros + "))"
 }
 
 // timeOfDay returns the time for some microseconds since midnight, up to 24:00.
@@ -164,8 +170,9 @@ func (c *Call) parseAnyMoment(text string) string {
 
 	return Let(func(g ...string) string {
 		date := makeDate(Expand(`CAST($1['year'] AS INTEGER) * CASE WHEN $1['era'] = '' THEN 1 ELSE -1 END`, g...),
-			Expand(`coalesce(TRY_CAST($1['month'] AS INTEGER), `+monthNumber("$1['month'][2:]")+`)`, g...), Expand(`CAST($1['day'] AS INTEGER)`, g...))
-		value := fmt.Sprintf("(CAST(%s AS TIMESTAMP) + to_microseconds(%s))", date, checkedClock(g[0]))
+			Expand(`coalesce(TRY_CAST($1['month'] AS INTEGER), `+monthNumber("$1['month'][2:]")+`)`, g...),
+			Expand(`CAST($1['day'] AS INTEGER)`, g...))
+		value := timestampOf(date, checkedClock(g[0]))
 
 		switch {
 		case c.Result.Is(types.Date):
@@ -184,11 +191,29 @@ func (c *Call) parseAnyMoment(text string) string {
 
 // monthNumber returns the number for a month's name. It is 1 for the empty text.
 func monthNumber(name string) string {
-	return "(strpos('jan feb mar apr may jun jul aug sep oct nov dec', lower(left(" + name + ", 3))) + 3) // 4"
+	return "(strpos('" + shortMonths + "', lower(left(" + name + ", 3))) + 3) // 4"
 }
 
 // makeDate takes a negative year for one before Christ. DuckDB fails for a month or a day that does not exist.
 func makeDate(year, month, day string) string {
 	isOutside := fmt.Sprintf("($1 = 0 OR $1 < %d OR $1 > %d) AND $2 + $3 IS NOT NULL", minYear, maxYear)
 	return Expand(checkFields(isOutside, "make_date(CASE WHEN $1 < 0 THEN $1 + 1 ELSE $1 END, $2, $3)"), year, month, day)
+}
+
+// onLocalClocks prepares a comparison of a date or a timestamp with a constant such as now(). If the zone's clocks never
+// change, it converts the constant instead of the column, so that DuckDB can skip files.
+func (e *Env) onLocalClocks(values []Value) []Value {
+	isConstant := func(v Value) bool { return v.Type.Is(types.Timestamptz) && !tableAlias.MatchString(v.SQL) }
+	isOther := func(v Value) bool { return !v.Type.Is(types.Date, types.Timestamp) && !isConstant(v) }
+	if !slices.ContainsFunc(values, isConstant) || slices.ContainsFunc(values, isOther) || !e.zone().isFixed {
+		return values
+	}
+
+	converted := slices.Clone(values)
+	for i, v := range values {
+		if isConstant(v) {
+			converted[i] = Value{SQL: e.local(v), Type: types.Timestamp}
+		}
+	}
+	return converted
 }

@@ -168,7 +168,7 @@ func datePart(c *Call, unit string, v Value) (string, error) {
 	switch {
 	case unit == "julian" && v.Type.Is(types.Timestamp, types.Timestamptz):
 		const seconds = "(epoch_us(CAST($1 AS TIME)) // 1000000 + microsecond($1) % 1000000 / 1e6)"
-		sql, f.grows, err = Expand("CASE WHEN isfinite($1) THEN "+julianDay+" + "+seconds+" / 86400 END", c.local(v)), true, nil
+		return orInfinity(v, Expand("CASE WHEN isfinite($1) THEN "+julianDay+" + "+seconds+" / 86400 END", c.local(v))), nil
 	case unit == "epoch" && v.Type.Is(types.Interval):
 		sql = Expand(partsOf("$1").micros+" / 1e6 + 31557600e0 * year($1) + 2592000e0 * month($1) + 86400e0 * day($1)", v.SQL)
 	case unit == "epoch":
@@ -178,9 +178,14 @@ func datePart(c *Call, unit string, v Value) (string, error) {
 	}
 
 	if f.grows {
-		sql = Expand("coalesce($2, CAST(CAST($1 AS VARCHAR) AS DOUBLE))", v.SQL, sql) // The text is that of an infinity.
+		sql = orInfinity(v, sql)
 	}
 	return sql, err
+}
+
+// orInfinity returns a moment's field, which is NULL for an infinity, or else that infinity as a double.
+func orInfinity(moment Value, field string) string {
+	return Expand("coalesce($2, CAST(CAST($1 AS VARCHAR) AS DOUBLE))", moment.SQL, field)
 }
 
 func dateTrunc(c *Call, unit string, v Value) (string, error) {
@@ -206,22 +211,24 @@ func dateTrunc(c *Call, unit string, v Value) (string, error) {
 		return Expand(template, v.SQL), nil
 	}
 
-	z := c.zone()
-	if len(c.Args) > 2 {
-		var err error
-		if z, err = c.zoneArg(c.Args[2]); err != nil {
-			return "", err
-		}
+	if len(c.Args) == 2 {
+		return c.zone().truncate(v.SQL, template, length), nil
 	}
+	z, err := c.zoneArg(c.Args[2])
+	return z.truncate(v.SQL, template, length), err
+}
+
+// truncate applies a template that truncates a timestamp to a unit of some length.
+func (z zone) truncate(moment, template string, length span) string {
 	switch {
 	case z.isFixed:
-		finite := fmt.Sprintf("make_timestamptz(epoch_us(%s)%s)", Expand(template, "make_timestamp(epoch_us($1)"+plus(z.offset*1e6)+")"), plus(-z.offset*1e6))
-		return Expand("coalesce("+finite+", $1)", v.SQL), nil
+		local := Expand(template, "make_timestamp(epoch_us($1)"+plus(z.offset*1e6)+")")
+		return Expand("coalesce(make_timestamptz(epoch_us("+local+")"+plus(-z.offset*1e6)+"), $1)", moment)
 	case length.micros == 0:
-		return z.absolute(Expand(template, z.local(v.SQL))), nil
+		return z.absolute(Expand(template, z.local(moment)))
 	}
 
 	// Within a day the offset stays, also in an hour that the clocks repeat.
-	dropped := Expand(fmt.Sprintf("(epoch_us($1) %% %d + %[1]d) %% %[1]d", length.micros), z.local(v.SQL))
-	return Expand("CASE WHEN isinf($1) THEN $1 ELSE make_timestamptz(epoch_us($1) - $2) END", v.SQL, dropped), nil
+	dropped := Expand(fmt.Sprintf("(epoch_us($1) %% %d + %[1]d) %% %[1]d", length.micros), z.local(moment))
+	return Expand("CASE WHEN isinf($1) THEN $1 ELSE make_timestamptz(epoch_us($1) - $2) END", moment, dropped)
 }

@@ -30,6 +30,7 @@ const (
 const (
 	monthNames = `jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?|oct(?:ober)?|` +
 		`nov(?:ember)?|dec(?:ember)?`
+	shortMonths = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
 	dayNames = `sun(?:day)?|mon(?:day)?|tue(?:s|sday)?|wed(?:s|nesday)?|thu(?:r|rs|rsday)?|fri(?:day)?|sat(?:urday)?`
 
 	clockSyntax = `(?P<hour>\d\d?):(?P<minute>\d\d?)(?::(?P<second>\d\d?)(?P<fraction>\.\d{1,20})?)?(?:\s*(?P<half>[ap]m))?`
@@ -154,9 +155,7 @@ func (e *Env) readDate(parts map[string]string) (_ time.Time, ok bool) {
 
 	month := atoi(parts["month"])
 	if len(parts["month"]) > 2 {
-		month = 1 + slices.IndexFunc(strings.Split(monthNames, "|"), func(name string) bool {
-			return strings.EqualFold(name[:3], parts["month"][:3])
-		})
+		month = 1 + slices.Index(strings.Split(shortMonths, "|"), strings.ToLower(parts["month"][:3]))
 	}
 
 	date := time.Date(year, time.Month(month), atoi(parts["day"]), 0, 0, 0, 0, time.UTC)

@@ -14,7 +14,7 @@ func init() {
 }
 
 func timeArithmetic() []Entry {
-	addTime := SQL("CAST($1 AS TIMESTAMP) + to_microseconds(epoch_us($2))")
+	addTime := SQL(timestampOf("$1", "epoch_us($2)"))
 	forward := SQL("$1 + to_microseconds(" + partsOf("$2").micros + ")")
 	return slices.Concat(
 		forEach("timestamp timestamptz",
@@ -79,7 +79,8 @@ func timeMakers() []Entry {
 		{"make_timestamp(int4, int4, int4, int4, int4, float8) timestamp", makeTimestamp},
 		{"make_timestamptz(int4, int4, int4, int4, int4, float8) timestamptz", makeTimestamp},
 		{"make_timestamptz(int4, int4, int4, int4, int4, float8, text) timestamptz", makeTimestamp},
-		{"to_timestamp(float8) timestamptz", SQL(`CASE WHEN isinf($1) THEN CAST(CASE WHEN $1 > 0 THEN 'infinity' ELSE '-infinity' END AS TIMESTAMPTZ)
+		{"to_timestamp(float8) timestamptz", SQL(`CASE WHEN isinf($1)
+			THEN CAST(CASE WHEN $1 > 0 THEN 'infinity' ELSE '-infinity' END AS TIMESTAMPTZ)
 			ELSE ` + checkRange("$1 < -210866803200", "make_timestamptz(CAST(($1 - 946684800) * 1e6 AS BIGINT) + "+postgresEpoch+")") + ` END`)},
 	}
 }
@@ -195,10 +196,12 @@ func age(c *Call) (string, error) {
 func dateBin(c *Call) (string, error) {
 	maker := "make_" + c.Result.Name
 	stride := partsOf("$1")
-	checked := c.Args[0].SQL
-	checked = Expand(Check(stride.months+" <> 0", sqlstate.FeatureNotSupported, "timestamps cannot be binned into intervals containing months or years",
-		Check(stride.length()+" <= 0", sqlstate.DatetimeFieldOverflow, "stride must be greater than zero", "CAST("+stride.length()+" AS BIGINT)")), checked)
-	if s, isConstant := c.Args[0].span(); isConstant && s.months == 0 && s.days >= 0 && s.days < nearDays && s.micros >= 0 && s != (span{}) {
+	checked := c.Expand(Check(stride.months+" <> 0", sqlstate.FeatureNotSupported, "the stride of date_bin cannot have months or years",
+		Check(stride.length()+" <= 0", sqlstate.DatetimeFieldOverflow, "stride must be greater than zero",
+			"CAST("+stride.length()+" AS BIGINT)")))
+
+	s, _ := c.Args[0].span()
+	if isPositive := min(s.days, s.micros) >= 0 && s != (span{}); isPositive && s.months == 0 && s.days < nearDays {
 		checked = fmt.Sprintf("(%d + %d)", s.days*microsPerDay, s.micros)
 	}
 
@@ -247,7 +250,8 @@ func overlaps(c *Call) (string, error) {
 	}
 
 	const firstEnd, secondEnd = "CASE WHEN $1 <= $2 THEN $2 WHEN $1 > $2 THEN $1 END", "CASE WHEN $3 <= $4 THEN $4 WHEN $3 > $4 THEN $3 END"
-	return c.Expand(`CASE WHEN least($1, $2) > least($3, $4) THEN least($1, $2) < ` + secondEnd + ` OR CASE WHEN ` + firstEnd + ` IS NOT NULL THEN false END
+	return c.Expand(`CASE
+		WHEN least($1, $2) > least($3, $4) THEN least($1, $2) < ` + secondEnd + ` OR CASE WHEN ` + firstEnd + ` IS NOT NULL THEN false END
 		WHEN least($1, $2) < least($3, $4) THEN least($3, $4) < ` + firstEnd + ` OR CASE WHEN ` + secondEnd + ` IS NOT NULL THEN false END
 		WHEN $1 IS NOT NULL AND $2 IS NOT NULL AND $3 IS NOT NULL AND $4 IS NOT NULL THEN true END`), nil
 }
@@ -273,12 +277,13 @@ func atOffset(c *Call) (string, error) {
 // makeClock returns the microseconds for hours, minutes and seconds.
 func makeClock(args []Value) string {
 	const micros = "(3600000000 * $1 + 60000000 * CAST($2 AS BIGINT) + CAST($3 * 1e6 AS BIGINT))"
-	isOutside := fmt.Sprintf("%s IS NOT NULL AND ($1 < 0 OR $2 NOT BETWEEN 0 AND 59 OR $3 NOT BETWEEN 0 AND 60 OR %[1]s > %d)", micros, microsPerDay)
+	isOutside := fmt.Sprintf("%s IS NOT NULL AND ($1 < 0 OR $2 NOT BETWEEN 0 AND 59 OR $3 NOT BETWEEN 0 AND 60 OR %[1]s > %d)",
+		micros, microsPerDay)
 	return Expand(checkFields(isOutside, micros), sqlOf(args)...)
 }
 
 func makeTimestamp(c *Call) (string, error) {
-	local := fmt.Sprintf("(CAST(%s AS TIMESTAMP) + to_microseconds(%s))", makeDate(c.Args[0].SQL, c.Args[1].SQL, c.Args[2].SQL), makeClock(c.Args[3:6]))
+	local := timestampOf(makeDate(c.Args[0].SQL, c.Args[1].SQL, c.Args[2].SQL), makeClock(c.Args[3:6]))
 	if c.Result.Is(types.Timestamp) {
 		return local, nil
 	}

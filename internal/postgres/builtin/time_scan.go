@@ -35,7 +35,7 @@ var scannedFields = map[string]scannedField{
 	"FF3": {name: "fraction", digits: 3}, "FF6": {name: "fraction", digits: 6},
 	"AM": {name: "half", pattern: "am|pm"}, "PM": {name: "half", pattern: "am|pm"},
 	"TZH": {name: "zonehour", pattern: `[-+](?:0\d|1[0-5])`}, "TZM": {name: "zoneminute", pattern: `[0-5]\d`},
-	"MON":   {name: "monthname", pattern: "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"},
+	"MON":   {name: "monthname", pattern: shortMonths},
 	"MONTH": {name: "monthname", pattern: "january|february|march|april|may|june|july|august|september|october|november|december"},
 	"DY":    {name: "weekday", pattern: "sun|mon|tue|wed|thu|fri|sat"},
 	"DAY":   {name: "weekday", pattern: "(?:sun|mon|tues|wednes|thurs|fri|satur)day"},
@@ -156,21 +156,25 @@ func (s scanned) date() string {
 	if !s.has("yearday") {
 		return date
 	}
-	return Expand(checkFields("year($1) = 0 OR year($1 + CAST($2 - 1 AS INTEGER)) <> year($1)", "$1 + CAST($2 - 1 AS INTEGER)"), date, s.number("yearday", "1"))
+
+	const sum = "$1 + CAST($2 - 1 AS INTEGER)"
+	return Expand(checkFields("year($1) = 0 OR year("+sum+") <> year($1)", sum), date, s.number("yearday", "1"))
 }
 
 func (s scanned) clock() string {
 	hour := s.number("hour", s.number("shorthour", "0"))
 	if s.has("shorthour") || s.has("half") {
-		hour = Expand(`CASE WHEN $2 || $3 = '' THEN $1 WHEN $1 NOT BETWEEN 1 AND 12 THEN 24 WHEN lower($3) = 'pm' THEN $1 % 12 + 12 ELSE $1 % 12 END`,
+		hour = Expand(`CASE WHEN $2 || $3 = '' THEN $1 WHEN $1 NOT BETWEEN 1 AND 12 THEN 24
+			WHEN lower($3) = 'pm' THEN $1 % 12 + 12 ELSE $1 % 12 END`,
 			hour, s.text("shorthour"), s.text("half"))
 	}
-	return Expand(checkFields("$1 > 23 OR $2 > 59 OR $3 > 59", "((CAST($1 AS BIGINT) * 60 + $2) * 60 + $3) * 1000000 + CAST(rpad($4, 6, '0') AS BIGINT)"),
+	return Expand(checkFields("$1 > 23 OR $2 > 59 OR $3 > 59",
+		"((CAST($1 AS BIGINT) * 60 + $2) * 60 + $3) * 1000000 + CAST(rpad($4, 6, '0') AS BIGINT)"),
 		hour, s.number("minute", "0"), s.number("second", "0"), s.text("fraction"))
 }
 
 func (c *Call) scannedMoment(s scanned) string {
-	local := "(CAST(" + s.date() + " AS TIMESTAMP) + to_microseconds(" + s.clock() + "))"
+	local := timestampOf(s.date(), s.clock())
 	switch {
 	case c.Result.Is(types.Date):
 		return c.toResult(local)

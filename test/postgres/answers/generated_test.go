@@ -204,7 +204,7 @@ func (j *judge) judge(batch []asked) {
 }
 
 // faultyMessage matches the errors for SQL that the port should never have made.
-var faultyMessage = regexp.MustCompile(`(?i)Binder Error|Parser Error|Catalog Error|INTERNAL|No function matches|Referenced (table|column)|syntax error`)
+var faultyMessage = regexp.MustCompile(`(?i)(Binder|Parser|Catalog|INTERNAL) Error|No function matches|Referenced (table|column)|syntax error`)
 
 // variableText matches the parts of a message that depend on the values.
 var variableText = regexp.MustCompile(`(?s)["'].*|-?\d[\d.e+-]*`)
@@ -226,7 +226,8 @@ func (j *judge) decide(a asked, ours reply) {
 		j.refusals["only PostgreSQL: "+a.theirs.err.Message] = append(j.refusals["only PostgreSQL: "+a.theirs.err.Message], query)
 	case a.theirs.err != nil || !a.agrees(ours):
 		j.differed++
-		j.Errorf("%s\n%s\nours:   %.600s\ntheirs: %.600s %v", a.entry, query, fmt.Sprint(ours.columns), fmt.Sprint(a.theirs.columns), a.theirs.err)
+		j.Errorf("%s\n%s\nours:   %.600s\ntheirs: %.600s %v",
+			a.entry, query, fmt.Sprint(ours.columns), fmt.Sprint(a.theirs.columns), a.theirs.err)
 	default:
 		j.agreed++
 		hasValue := slices.ContainsFunc(ours.columns[0][1:], func(cell string) bool { return cell != nullCell })

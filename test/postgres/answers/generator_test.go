@@ -96,7 +96,8 @@ const roundedNumerics = "/ sqrt exp ln log log10 ^ power pow"
 func isRounded(f *builtin.Function) bool {
 	switch {
 	case f.Kind != builtin.Scalar:
-		return f.Result.Is(types.Float4, types.Float8, types.Numeric) && !isNamed(f, "min max") && !(f.Name == "sum" && f.Result.Is(types.Numeric))
+		isExact := isNamed(f, "min max") || (f.Name == "sum" && f.Result.Is(types.Numeric))
+		return f.Result.Is(types.Float4, types.Float8, types.Numeric) && !isExact
 	case f.Result.Is(types.Numeric):
 		return isNamed(f, roundedNumerics)
 	}

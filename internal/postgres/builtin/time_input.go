@@ -31,7 +31,7 @@ const (
 	monthNames = `jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?|oct(?:ober)?|` +
 		`nov(?:ember)?|dec(?:ember)?`
 	shortMonths = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
-	dayNames = `sun(?:day)?|mon(?:day)?|tue(?:s|sday)?|wed(?:s|nesday)?|thu(?:r|rs|rsday)?|fri(?:day)?|sat(?:urday)?`
+	dayNames    = `sun(?:day)?|mon(?:day)?|tue(?:s|sday)?|wed(?:s|nesday)?|thu(?:r|rs|rsday)?|fri(?:day)?|sat(?:urday)?`
 
 	clockSyntax = `(?P<hour>\d\d?):(?P<minute>\d\d?)(?::(?P<second>\d\d?)(?P<fraction>\.\d{1,20})?)?(?:\s*(?P<half>[ap]m))?`
 	zoneSyntax  = `(?P<zone>[-+]\d[\d:]*|[a-z][\w/+:-]*)`

@@ -39,12 +39,14 @@ func Expand(template string, args ...string) string {
 
 	hasLambda := strings.Contains(template, "lambda ")
 	isBound := make([]bool, len(args))
+	bindsConstant := false
 	for i, arg := range args {
 		isBound[i] = uses[i] > 1 && !isRepeatable(arg)
 		hasLambda = hasLambda || isBound[i]
+		bindsConstant = bindsConstant || (isBound[i] && !tableAlias.MatchString(arg))
 	}
 
-	bindsColumns := hasLambda && mixesTables(args)
+	bindsColumns := bindsConstant || (hasLambda && mixesTables(args))
 	variable := ""
 	var fields []string
 	operands := make([]string, len(args))

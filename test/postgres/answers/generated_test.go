@@ -46,11 +46,14 @@ func TestGeneratedQueriesHaveNoSilentDifference(t *testing.T) {
 	for made := 0; made < count; made += trialsPerZone {
 		var trials []trial
 		for i := made; i < min(made+trialsPerZone, count); i++ {
-			if len(entries) == 0 || (chosen.MatchString("query") && g.onceIn(12)) {
+			switch {
+			case chosen.MatchString("query") && g.onceIn(14):
 				trials = append(trials, g.query())
-				continue
+			case len(entries) == 0 || (chosen.MatchString("formula") && g.onceIn(40)):
+				trials = append(trials, trial{expression: g.formula(1 + g.IntN(2)), shape: eachRow})
+			default:
+				trials = append(trials, makers[entries[i%len(entries)]](pick(g.source, []int{0, 0, 0, 1, 2})))
 			}
-			trials = append(trials, makers[entries[i%len(entries)]](pick(g.source, []int{0, 0, 0, 1, 2})))
 		}
 		j.judgeAll(generatedZones[made/trialsPerZone%len(generatedZones)], trials)
 	}

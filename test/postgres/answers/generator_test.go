@@ -417,3 +417,17 @@ func (g *generator) query() trial {
 	e := combine(t, "%[1]s", value, other, condition)
 	return trial{expression: e, shape: strings.NewReplacer("@other", other.sql, "@if", condition.sql).Replace(pick(g.source, queries))}
 }
+
+// formula returns arithmetic on ordinary numbers of mixed types, as reports have it. It goes on computing with quotients.
+func (g *generator) formula(depth int) expression {
+	if depth == 0 {
+		t := pick(g.source, []types.Type{types.Int4, types.Int8, types.Numeric, types.Numeric})
+		leaf := g.leaf(t, hint{text: func() string { return pick(g.source, samples[t.Name][1:8]) }})
+		return combine(t, g.oneOf("%s|%s|%s::numeric(10,2)|%s * 100.0"), leaf)
+	}
+
+	e := combine(types.Numeric, "(%s "+g.oneOf("+|-|*|/|/")+" %s)", g.formula(depth-1), g.formula(g.IntN(depth)))
+	e = combine(types.Numeric, g.oneOf("%s|%s|%s|round(%s, 2)|%s::numeric(20,4)|%s::int8|abs(%s)|coalesce(%s, 0)|nullif(%s, 0)"), e)
+	e.isRounded = true
+	return e
+}

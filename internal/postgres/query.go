@@ -1,10 +1,10 @@
 package postgres
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -14,7 +14,6 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 	"github.com/korvet-io/korvet/internal/query/engine"
-	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // compile returns a portal's query for the engine, and its columns. It gives the statement the types of its parameters.
@@ -82,7 +81,7 @@ func (p *portal) parameterText(i int, t types.Type) (*string, error) {
 			return &text, sqlstate.New(sqlstate.InvalidBinaryFormat, "incorrect binary data format in bind parameter %d: %.200v", i+1, err)
 		}
 	}
-	if !utf8.ValidString(text) || bytes.IndexByte([]byte(text), 0) >= 0 {
+	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return &text, sqlstate.New(sqlstate.CharacterNotInRepertoire, `invalid byte sequence for encoding "UTF8" in bind parameter %d`, i+1)
 	}
 	return &text, nil
@@ -140,9 +139,8 @@ func (c *session) queryError(p *portal, err error) error {
 		worded.Position += p.statement.command.Preceding
 	}
 
-	if failed, ok := errors.AsType[*engine.Error](err); ok && failed.MissingTable != "" {
-		worded.Message = "relation " + sqltext.Identifier(failed.MissingTable) + " does not exist"
-		worded.Hint = c.server.opt.ExplainMissing(c.ctx, failed.MissingTable)
+	if worded.MissingTable != "" {
+		worded.Hint = c.server.opt.ExplainMissing(c.ctx, worded.MissingTable)
 	}
 	return &worded
 }

@@ -35,13 +35,13 @@ func TestAResultIsWholeOrEndsWithAnError(t *testing.T) {
 
 	// These are just within the API's limit on rows, beyond it, and beyond its limit on bytes by a little and by far.
 	for rows, width := range map[int64]int{100_000: 1, 100_001: 1, 1_000_000: 1, 20_000: 1000, 40_000: 4000} {
-		count, err := c.countRows(fmt.Sprintf(`SELECT i, repeat('"', %d) || i FROM range(%d) t(i)`, width, rows))
+		count, err := c.countRows(fmt.Sprintf(`SELECT i, repeat('"', %d) || i FROM generate_series(0, %d) t(i)`, width, rows-1))
 		if count != rows || err != nil {
 			t.Errorf("got %d of %d rows: %v", count, rows, err)
 		}
 	}
 
-	count, err := c.countRows("SELECT i, 1 / (500000 - i) FROM range(1000000) t(i)")
+	count, err := c.countRows("SELECT i, 1 / (500000 - i) FROM generate_series(0, 999999) t(i)")
 	if codeOf(err) != "22012" {
 		t.Errorf("a late error: %d rows, and then %v", count, err)
 	}

@@ -37,7 +37,7 @@ func TestQueriesOnAnyBroker(t *testing.T) {
 	t.Run("parameters' types", func(t *testing.T) { infersTypes(connect(t, url)) })
 	t.Run("parameters' values", func(t *testing.T) { takesParametersAsData(connect(t, url)) })
 	t.Run("errors", func(t *testing.T) { givesCodesAndPositions(connect(t, url)) })
-	t.Run("guards", func(t *testing.T) { keepsTheEnginesGuards(connect(t, url)) })
+	t.Run("guards", func(t *testing.T) { knowsNothingOfDuckDB(connect(t, url)) })
 
 	t.Run("a changed table", func(t *testing.T) {
 		c := connect(t, url)
@@ -57,12 +57,8 @@ func hasBothSchemas(c client) {
 	c.expect("[[2]]", `SELECT count(*) FROM "public"."trips"`)
 	c.expect("[[2]]", `SELECT count(*) FROM korvet.public.trips`)
 	redistest.Eventually(c.t, "the copy", func() bool { return c.answer("SELECT count(*) FROM copied.trips") == "[[2]]" })
-
-	// Only the copied table has snapshots to travel to.
-	const travel = "SELECT count(*) FROM trips AT (TIMESTAMP => now() + interval '1 hour')"
-	c.expect("0A000", travel)
 	c.expect("[]", "SET search_path TO copied")
-	c.expect("[[2]]", travel)
+	c.expect("[[copied 2]]", "SELECT current_schema, count(*) FROM trips")
 }
 
 func infersTypes(c client) {
@@ -116,13 +112,11 @@ func takesParametersAsData(c client) {
 	// In this mode the values are text without types, as node-postgres sends them.
 	const untyped = pgx.QueryExecModeExec
 	c.expect("[[2]]", "SELECT id FROM trips WHERE id * $1 > $2", untyped, "2", "3")
-	c.expect("42883", "SELECT quantile_cont(km, $1) FROM trips", untyped, "0.5") // Its probe aborts DuckDB's transaction.
 	c.expect("22P02", "SELECT id FROM trips WHERE id > $1", untyped, "1.5")
 	c.expect("[[1]]", "SELECT id FROM trips WHERE local = $1", untyped, "2027-01-02 11:00:00+05")
-	for _, moment := range []string{"2027-01-02T10:00Z", "2027-01-02 12:00:00 +0200", "2027-01-02 11:00 Europe/Rome"} {
+	for _, moment := range []string{"2027-01-02T10:00Z", "2027-01-02 12:00:00 +0200", "2027-01-02 11:00 Europe/Rome", "2027-01-02 11:00:00 BST"} {
 		c.expect("[[1]]", "SELECT id FROM trips WHERE started = $1", untyped, moment)
 	}
-	c.expect("22P02", "SELECT id FROM trips WHERE started = $1", untyped, "2027-01-02 11:00:00 BST")
 	c.expect("[[1]]", "SELECT id FROM trips WHERE day = $1", untyped, "2027-01-02 +05")
 }
 
@@ -154,15 +148,20 @@ func givesCodesAndPositions(c client) {
 	}
 }
 
-// keepsTheEnginesGuards also tries the spellings that a rewrite turns into something else.
-func keepsTheEnginesGuards(c client) {
-	for _, query := range []string{
-		"SELECT * FROM read_text('/etc/hostname')", "SELECT * FROM pg_catalog.read_text('/etc/hostname')",
-		"SELECT * FROM '/etc/hostname.csv'", "SELECT getenv('HOME')", "SELECT pg_catalog.getenv('HOME')",
-		"SELECT * FROM query('SELECT 1')", "SELECT * FROM duckdb_secrets()", "ATTACH ':memory:' AS other", "PRAGMA version",
-		"SELECT * FROM read_text($1) WHERE 1 = $1",
+func knowsNothingOfDuckDB(c client) {
+	for query, want := range map[string]string{
+		"SELECT * FROM read_text('/etc/hostname')":            "42883",
+		"SELECT * FROM pg_catalog.read_text('/etc/hostname')": "42883",
+		"SELECT * FROM '/etc/hostname.csv'":                   "42601",
+		`SELECT * FROM "/etc/hostname.csv"`:                   "42P01",
+		`SELECT * FROM public."../trips"`:                     "42P01",
+		"SELECT getenv('HOME')":                               "42883",
+		"SELECT * FROM query('SELECT 1')":                     "42883",
+		"SELECT * FROM duckdb_secrets()":                      "42883",
+		"ATTACH ':memory:' AS other":                          "42601",
+		"PRAGMA version":                                      "42601",
 	} {
-		if _, err := c.Prepare(c.t.Context(), "", query); codeOf(err) != "0A000" {
+		if _, err := c.Prepare(c.t.Context(), "", query); codeOf(err) != want {
 			c.t.Errorf("%s: %v", query, err)
 		}
 	}

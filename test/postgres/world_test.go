@@ -18,7 +18,7 @@ import (
 )
 
 // endless is a query that needs little memory and does not end.
-const endless = "SELECT count(*) FROM range(1000000000000000000)"
+const endless = "SELECT count(*) FROM generate_series(1, 1000000000000000000)"
 
 func check(t *testing.T, err error) {
 	t.Helper()

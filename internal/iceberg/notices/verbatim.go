@@ -7,15 +7,23 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
-// VerbatimProperty has the result of Table.Verbatim, as a JSON list, in the metadata that korvet's own SQL is served.
+// VerbatimProperty has a Verbatim as JSON, in the metadata that korvet's own SQL is served.
 const VerbatimProperty = "korvet.verbatim"
 
-// Verbatim lists the ids of the structs' fields that are known to hold just what the records' JSON has under their names:
-// each cell is that string, number or boolean, and is null only if the member is null or absent. A query that asks for the
-// JSON can then read the field instead, which is far faster.
-func (t *Table) Verbatim() (ids []int) {
+// Verbatim tells a query that asks for a nested column's JSON where it may read that. It has the ids of columns and fields.
+type Verbatim struct {
+	// InRecords has the nested columns whose JSON is in the raw value of every row.
+	InRecords []int `json:"in_records,omitempty"`
+	// InCells has the structs' fields that hold just what the records have under their names: each cell is that string,
+	// number or boolean, and is null only if the member is null or absent. Reading them is far faster. For a struct, only
+	// the part about nulls holds.
+	InCells []int `json:"in_cells,omitempty"`
+}
+
+// Verbatim returns what the table's counts prove. hasAllValues means that no raw value has been dropped.
+func (t *Table) Verbatim(hasAllValues bool) (v Verbatim) {
 	if t.Misfits.IsUnchecked {
-		return nil
+		return v
 	}
 
 	doubtful := map[int]bool{}
@@ -32,19 +40,26 @@ func (t *Table) Verbatim() (ids []int) {
 
 		switch c.Kind {
 		case datafile.String, datafile.Long, datafile.Double, datafile.Bool:
-			ids = append(ids, c.ID)
+			v.InCells = append(v.InCells, c.ID)
 		case datafile.Struct:
+			v.InCells = append(v.InCells, c.ID)
 			for i := range c.Fields {
 				visit(&c.Fields[i])
 			}
 		}
 	}
 
+	areAllJSON := t.Unfilled == [typedcolumns.Reasons]int64{}
 	for _, c := range t.Columns {
-		isReplaced := slices.ContainsFunc(t.Replacements, func(r typedcolumns.Replacement) bool { return r.Name == c.Name })
-		if c.Kind == datafile.Struct && c.Role == typedcolumns.Primary && c.Auto() && !c.HasSchemas() && !isReplaced {
+		if !c.Kind.Nested() || c.Role != typedcolumns.Primary || !c.HoldsJSONMember() || c.HasSchemas() {
+			continue
+		}
+		if hasAllValues && areAllJSON {
+			v.InRecords = append(v.InRecords, c.ID)
+		}
+		if c.Auto() && !slices.ContainsFunc(t.Replacements, func(r typedcolumns.Replacement) bool { return r.Name == c.Name }) {
 			visit(&c.Column)
 		}
 	}
-	return ids
+	return v
 }

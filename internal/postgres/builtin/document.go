@@ -40,8 +40,10 @@ type NestedColumn struct {
 	Field  string // of that value
 	// HasSchemas means that some records have a schema, and may be no JSON, or have an envelope.
 	HasSchemas bool
-	// Verbatim returns the struct's field at some keys, if it is known to hold just what the records' JSON has there. It is
-	// set if Record is.
+	// IsInRecords means that no row needs its cell, which may lack values that do not fit its type.
+	IsInRecords bool
+	// Verbatim returns the struct's field at some keys, if it is known to hold just what the records' JSON has there. One
+	// of the type jsonb is only NULL in the right rows. Verbatim is set if Record is.
 	Verbatim func(keys []string) (_ Value, ok bool)
 }
 
@@ -154,12 +156,19 @@ func (n *NestedColumn) read(steps []string) string {
 	record := Expand("CASE WHEN NOT contains($1, "+Quote(name)+") THEN "+respelled+" WHEN starts_with($1, '{') THEN $1 "+
 		"ELSE ltrim($1, chr(65279) || "+jsonSpaces+") END", "decode("+n.Record+", 'replace')")
 
-	hasJSON := n.Record + " IS NOT NULL"
+	fromRecord := lookUp(record, slices.Concat([]string{keyStep + n.Field}, steps))
+	hasJSON := "octet_length(" + n.Record + ") > 0" // A value that has been dropped is empty.
+	switch {
+	case n.IsInRecords && len(steps) == 0:
+		return "(CASE WHEN " + hasJSON + " THEN " + nullIf(fromRecord, "'null'") + " END)"
+	case n.IsInRecords:
+		return "(CASE WHEN " + hasJSON + " THEN " + fromRecord + " END)"
+	}
+
 	if n.HasSchemas {
 		hasJSON = Expand("CASE WHEN starts_with($1, '{') AND json_valid($1) THEN list_contains(json_keys($1), "+Quote(n.Field)+") END", record)
 	}
-	return fmt.Sprintf("(CASE WHEN %s IS NULL THEN NULL WHEN %s THEN %s ELSE %s END)",
-		n.Cell, hasJSON, lookUp(record, slices.Concat([]string{keyStep + n.Field}, steps)), fromCell)
+	return fmt.Sprintf("(CASE WHEN %s IS NULL THEN NULL WHEN %s THEN %s ELSE %s END)", n.Cell, hasJSON, fromRecord, fromCell)
 }
 
 // descend follows steps through the structs of the column's cell, and returns those that lead on from there.
@@ -202,7 +211,8 @@ func (v Value) field() (_ Value, ok bool) {
 	for i, step := range d.steps {
 		keys[i] = step[1:]
 	}
-	return d.column.Verbatim(keys)
+	field, ok := d.column.Verbatim(keys)
+	return field, ok && !field.Type.Is(types.JSONB)
 }
 
 // originalFor returns the field that a text was read from, if a cast of that gives the same as a cast of the text.
@@ -235,8 +245,15 @@ func (v Value) isScalar() bool {
 
 // Presence returns SQL that is NULL where a value is, and that may be cheaper.
 func Presence(v Value) string {
-	if d := v.document; d != nil && d.column != nil && len(d.steps) == 0 {
-		return d.column.Cell
+	d := v.document
+	if d == nil || d.column == nil || len(d.steps) > 0 {
+		return v.magnitude().SQL
 	}
-	return v.magnitude().SQL
+
+	if d.column.IsInRecords {
+		if _, hasSameNulls := d.column.Verbatim(nil); !hasSameNulls {
+			return v.SQL
+		}
+	}
+	return d.column.Cell
 }

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"github.com/apache/iceberg-go"
@@ -13,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/compile"
 	"github.com/korvet-io/korvet/internal/postgres/settings"
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -22,12 +24,18 @@ import (
 // topicTable returns a topic's live or copied table.
 func (r *Reading) topicTable(schema, name string) (*compile.Relation, error) {
 	table, err := r.load(name, schema == settings.LiveSchema)
+	if failed, ok := errors.AsType[*engine.Error](err); ok && failed.MissingTable != "" {
+		return nil, sqlstate.From(err) // The compiler gives it a position.
+	}
 	if err != nil {
 		return nil, err
 	}
 
 	typed := typedcolumns.NewSet(table.Stored.Schema, 0, typedcolumns.Limits{}).Columns()
 	record, _ := table.Stored.Schema.FindColumnName(datafile.ValueID)
+	var verbatim notices.Verbatim
+	_ = json.Unmarshal([]byte(table.Stored.Properties[notices.VerbatimProperty]), &verbatim) // A table may lack the property.
+
 	relation := &compile.Relation{Schema: schema, Name: name, SQL: table.SQL()}
 	for _, field := range table.Columns {
 		relation.Columns = append(relation.Columns, compile.RelationColumn{Name: field.Name, Read: func(alias string) (builtin.Value, error) {
@@ -42,8 +50,14 @@ func (r *Reading) topicTable(schema, name string) (*compile.Relation, error) {
 				nested.Record = alias + "." + sqltext.Identifier(record)
 				nested.Field = typed[index].Field
 				nested.HasSchemas = typed[index].HasSchemas()
+				nested.IsInRecords = slices.Contains(verbatim.InRecords, field.ID)
 				nested.Verbatim = func(keys []string) (builtin.Value, bool) {
-					return verbatimField(table, &typed[index].Column, cell, keys)
+					value, id := fieldAt(&typed[index].Column, cell, keys)
+					stored, _ := table.Stored.Schema.FindTypeByID(id)
+					if !slices.Contains(verbatim.InCells, id) {
+						return builtin.Value{}, false
+					}
+					return builtin.Value{SQL: value, Type: typeOf(stored)}, true
 				}
 			}
 			return nested.Value(), nil
@@ -52,21 +66,17 @@ func (r *Reading) topicTable(schema, name string) (*compile.Relation, error) {
 	return relation, nil
 }
 
-// verbatimField implements builtin.NestedColumn.Verbatim.
-func verbatimField(table *engine.Table, field *datafile.Column, cell string, keys []string) (_ builtin.Value, ok bool) {
+// fieldAt returns the part of a cell that records fill from the member at some keys, and its id, which is -1 if there is none.
+func fieldAt(field *datafile.Column, cell string, keys []string) (sql string, id int) {
 	for _, key := range keys {
 		index := slices.IndexFunc(field.Fields, func(f datafile.Column) bool { return slices.Contains(autotype.MemberNames(&f), key) })
 		if index < 0 {
-			return builtin.Value{}, false
+			return "", -1
 		}
 		field = &field.Fields[index]
 		cell = "struct_extract(" + cell + ", " + builtin.Quote(field.Name) + ")"
 	}
-
-	var verbatim []int
-	_ = json.Unmarshal([]byte(table.Stored.Properties[notices.VerbatimProperty]), &verbatim) // A table may lack the property.
-	stored, _ := table.Stored.Schema.FindTypeByID(field.ID)
-	return builtin.Value{SQL: cell, Type: typeOf(stored)}, slices.Contains(verbatim, field.ID)
+	return cell, field.ID
 }
 
 // load reads a table once for a statement, however often that names it.

@@ -2,6 +2,7 @@ package sqlstate
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 
@@ -25,11 +26,11 @@ func fromEngine(failed *engine.Error) *Error {
 		return e
 	}
 
-	e := &Error{Message: failed.Message}
-	if failed.Position != nil {
-		e.Position = failed.Position.Offset + 1
+	if failed.MissingTable != "" {
+		return &Error{Code: UndefinedTable, Message: fmt.Sprintf("relation %q does not exist", failed.MissingTable), MissingTable: failed.MissingTable}
 	}
 
+	e := &Error{Message: failed.Message}
 	if failed.Exception == engine.WrongAnswer { // Dashboards show no hint, so the message keeps its cures.
 		e.Code = DataException
 		return e
@@ -64,35 +65,17 @@ var mistakes = []struct {
 	pattern *regexp.Regexp
 	code    Code
 }{
-	{regexp.MustCompile(`^Parser Error`), SyntaxError},
-	{regexp.MustCompile(`^Not implemented Error`), FeatureNotSupported},
-	{regexp.MustCompile(`^Catalog Error: Schema`), InvalidSchemaName},
-	{regexp.MustCompile(`^Catalog Error: [\w ]*Function with`), UndefinedFunction},
-	{regexp.MustCompile(`^Catalog Error`), UndefinedObject},
-	{regexp.MustCompile(`^Binder Error: Referenced table`), UndefinedTable},
-	{regexp.MustCompile(`^Binder Error: .*(Referenced column|does not have a column named|Could not find key)`), UndefinedColumn},
-	{regexp.MustCompile(`^Binder Error: Ambiguous reference`), AmbiguousColumn},
-	{regexp.MustCompile(`^Binder Error: .*(must appear in the GROUP BY|contain aggregates|cannot be nested)`), GroupingError},
-	{regexp.MustCompile(`^Binder Error: (No function matches|Cannot compare|Macro .* does not support)`), UndefinedFunction},
-	{regexp.MustCompile(`^Binder Error: Could not choose`), AmbiguousFunction},
-	{regexp.MustCompile(`^Binder Error: Cannot mix`), DatatypeMismatch},
-	{regexp.MustCompile(`^Binder Error: \w+ term out of range`), InvalidColumnReference},
-	{regexp.MustCompile(`^Binder Error: (Subquery returns|Set operations)`), SyntaxError},
-	{regexp.MustCompile(`^Binder Error`), SyntaxErrorOrAccessRule},
+	{regexp.MustCompile(`^(Parser|Not implemented|Catalog|Binder) Error`), FeatureNotSupported}, // PostgreSQL would accept the query.
 	{regexp.MustCompile(`^Conversion Error: ((date|time\w*) field value|Date) out of range`), DatetimeFieldOverflow},
 	{regexp.MustCompile(`^Conversion Error: (invalid (date|time)|.* to INTERVAL)`), InvalidDatetimeFormat},
-	{regexp.MustCompile(`^(Out of Range Error|Conversion Error: .*out of range)`), NumericValueOutOfRange},
+	{regexp.MustCompile(`^(Out of Range Error|Conversion Error: .*(out of range| to (INT128|DECIMAL)))`), NumericValueOutOfRange},
 	{regexp.MustCompile(`^(Conversion Error|Invalid Input Error: Malformed JSON)`), InvalidTextRepresentation},
-	{regexp.MustCompile(`^Invalid Input Error: division by zero`), DivisionByZero},
 	{regexp.MustCompile(`^Invalid Input Error: More than one row`), CardinalityViolation},
 	{regexp.MustCompile(`^Invalid Input Error: (missing [\])]|invalid escape|no argument for repetition)`), InvalidRegularExpression},
 }
 
 func codeOfMistake(failed *engine.Error) Code {
-	switch {
-	case failed.MissingTable != "":
-		return UndefinedTable
-	case failed.Exception == "": // The engine itself has refused the query.
+	if failed.Exception == "" { // The engine itself has refused the query.
 		return FeatureNotSupported
 	}
 

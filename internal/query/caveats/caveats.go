@@ -49,7 +49,7 @@ type Request struct {
 // Findings are what a query must know of a table.
 type Findings struct {
 	Warnings []notices.Notice // with every notice that refuses queries
-	Verbatim []int            // see notices.Table.Verbatim
+	Verbatim notices.Verbatim
 }
 
 // Find examines a table.
@@ -73,5 +73,5 @@ func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 	shown := newTable(r.Table, files, view)
 	shown.facts = *facts
 	shown.facts.Accepted = r.Accepted
-	return Findings{f.withExample(ctx, r, shown, shown.facts.Warnings()), shown.facts.Verbatim()}, nil
+	return Findings{f.withExample(ctx, r, shown, shown.facts.Warnings()), shown.facts.Verbatim(!r.State.HasDroppedValues())}, nil
 }

@@ -67,7 +67,7 @@ func (c *Catalog) withWarnings(
 	if err != nil {
 		return nil, fmt.Errorf("check the values of table %s: %w", entry.Topic, err)
 	}
-	if len(found.Warnings) == 0 && len(found.Verbatim) == 0 {
+	if len(found.Warnings) == 0 && len(found.Verbatim.InRecords)+len(found.Verbatim.InCells) == 0 {
 		return raw, nil
 	}
 

@@ -42,14 +42,14 @@ func numerics() []Entry {
 		{"width_bucket(numeric, numeric, numeric, int4) int4", widthBucket},
 
 		{"sqrt(numeric) numeric", byFloats("sqrt", func(_ string, v ...string) string {
-			return "15 - 2 * " + weightOf(leadingGroup(v[0]))
+			return leastScale("15 - 2 * "+weightOf(leadingGroup(v[0])), v...)
 		})},
 		{"exp(numeric) numeric", byFloats("exp", func(_ string, v ...string) string {
-			return Expand(`16 - CAST(trunc(CAST($1 AS DOUBLE) * 0.434294481903252e0) AS INTEGER)`, v...)
+			return leastScale(Expand(`16 - CAST(trunc(CAST($1 AS DOUBLE) * 0.434294481903252e0) AS INTEGER)`, v...), v...)
 		})},
-		{"ln(numeric) numeric", byFloats("ln", func(_ string, v ...string) string { return "16 - " + logarithmWeight(v[0]) })},
-		{"log(numeric) numeric", byFloats("log", commonLogarithmScale)},
-		{"log10(numeric) numeric", byFloats("log", commonLogarithmScale)},
+		{"ln(numeric) numeric", byFloats("ln", logarithmScale)},
+		{"log(numeric) numeric", byFloats("log", logarithmScale)},
+		{"log10(numeric) numeric", byFloats("log", logarithmScale)},
 		{"log(numeric, numeric) numeric", logarithm},
 		{"^(numeric, numeric) numeric", byFloats("power", powerScale)},
 		{"power(numeric, numeric) numeric", byFloats("power", powerScale)},
@@ -214,7 +214,7 @@ func widthBucket(c *Call) (string, error) {
 	}, sqlOf(c.Args)...), nil
 }
 
-// byFloats computes a function of numerics as that of doubles. scale returns the least scale of PostgreSQL's result.
+// byFloats computes a function of numerics as that of doubles. scale returns the scale of PostgreSQL's result.
 func byFloats(name string, scale func(result string, numbers ...string) string) Emitter {
 	return func(c *Call) (string, error) {
 		return rounded(func(numbers ...string) string {
@@ -224,7 +224,7 @@ func byFloats(name string, scale func(result string, numbers ...string) string) 
 					floats[i] = Value{SQL: "CAST(" + v[i] + " AS DOUBLE)", Type: types.Float8}
 				}
 				return Let(func(result ...string) string {
-					return approximate(result[0], leastScale(scale(result[0], v...), v...))
+					return approximate(result[0], scale(result[0], v...))
 				}, c.refined(name, floats, v))
 			}, numbers...)
 		})(c)
@@ -267,7 +267,9 @@ func logarithmWeight(number string) string {
 		"CAST("+number+" AS DOUBLE)", Expand("CAST($1 AS DOUBLE) - 1 + "+lostDigits, number))
 }
 
-func commonLogarithmScale(_ string, v ...string) string { return "16 - " + logarithmWeight(v[0]) }
+func logarithmScale(_ string, v ...string) string {
+	return leastScale("16 - "+logarithmWeight(v[0]), v...)
+}
 
 func logarithm(c *Call) (string, error) {
 	return rounded(func(numbers ...string) string {
@@ -283,6 +285,8 @@ func logarithm(c *Call) (string, error) {
 }
 
 func powerScale(result string, v ...string) string {
-	return Expand(`CASE WHEN $1 = 0 OR ltrim(split_part($2, '.', 2), '0') = '' THEN 16 ELSE 16 - CAST(trunc(log10(abs($1))) AS INTEGER) END`,
-		result, v[1])
+	general := leastScale(Expand("16 - CAST(trunc(log10(abs($1))) AS INTEGER)", result), v...)
+	return Expand(`CASE WHEN ltrim(split_part($2, '.', 2), '0') = '' AND abs(CAST($2 AS DOUBLE)) < 2147483648 THEN $3
+		WHEN $1 = 0 THEN 16 ELSE $4 END`,
+		result, v[1], leastScale("16", v[0]), general)
 }

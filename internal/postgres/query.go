@@ -38,6 +38,17 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 	env := &builtin.Env{
 		Zone: c.settings.Zone(), IntervalStyle: c.settings.IntervalStyle(), TransactionStart: c.transaction.began, StatementStart: now,
 	}
+	isLarge := false
+	env.AwaitRoom = func() error {
+		isLarge = c.server.largeCompilations.Acquire(ctx, 1) == nil
+		return context.Cause(ctx)
+	}
+	defer func() {
+		if isLarge {
+			c.server.largeCompilations.Release(1)
+		}
+	}()
+
 	about := catalog.Session{Database: c.server.opt.Database, User: c.user, ProcessID: int32(c.key.ProcessID), Settings: c.settings}
 	relations := c.server.catalog.Read(ctx, about, env, catalog.Statement{Tree: parsed.Tree, Parameters: parameters, Use: use})
 	compiled, err := parsed.Compile(env, relations, parameters)

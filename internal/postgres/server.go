@@ -30,8 +30,9 @@ const ListenerName = "postgres"
 
 const (
 	// revocationInterval is how often the logins of open connections are checked.
-	revocationInterval = 250 * time.Millisecond
-	acceptPause        = 100 * time.Millisecond
+	revocationInterval   = 250 * time.Millisecond
+	maxLargeCompilations = 2
+	acceptPause          = 100 * time.Millisecond
 )
 
 // Options configure a Server. Their functions must be safe for concurrent use.
@@ -62,6 +63,8 @@ type Server struct {
 	// starting has a place for each connection that has not logged in. They do not count as connections, so a cancel
 	// request still arrives when the server is full.
 	starting *semaphore.Weighted
+	// largeCompilations bounds the memory of those that build much SQL, which memory does not count.
+	largeCompilations *semaphore.Weighted
 
 	mu       sync.Mutex
 	sessions map[uint32]*session // by their process ids
@@ -73,7 +76,8 @@ func New(o Options) *Server {
 	return &Server{
 		opt: o, catalog: catalog.New(o.Tables),
 		memory: semaphore.NewWeighted(o.MemoryBytes), sessions: map[uint32]*session{},
-		starting: semaphore.NewWeighted(int64(max(o.MaxConnections, minStarting))),
+		largeCompilations: semaphore.NewWeighted(maxLargeCompilations),
+		starting:          semaphore.NewWeighted(int64(max(o.MaxConnections, minStarting))),
 	}
 }
 

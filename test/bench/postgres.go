@@ -32,6 +32,9 @@ var postgresMetrics = []metric{
 	{"postgres.clicks.api", "PostgreSQL: GROUP BY on the large table, by the API", milliseconds, false},
 	{"postgres.clicks.simple", "PostgreSQL: GROUP BY on the large table, as a simple query", milliseconds, false},
 	{"postgres.clicks.extended", "PostgreSQL: GROUP BY on the large table, as a prepared statement", milliseconds, false},
+	{"postgres.nested.api", "PostgreSQL: a filter on a nested field of the large table, by the API", milliseconds, false},
+	{"postgres.nested.simple", "PostgreSQL: a filter on a nested field of the large table, as a simple query", milliseconds, false},
+	{"postgres.nested.extended", "PostgreSQL: a filter on a nested field of the large table, as a prepared statement", milliseconds, false},
 	{"postgres.text.port", "PostgreSQL: a million rows as text, from the port", milliseconds, false},
 	{"postgres.text.real", "PostgreSQL: a million rows as text, from a real server", milliseconds, false},
 	{"postgres.binary.port", "PostgreSQL: a million rows in binary, from the port", milliseconds, false},
@@ -50,6 +53,8 @@ func (j *targetSet) postgres() {
 		ratio("a small prepared statement", "small.extended", "small.api", 1.2, "of the API")
 		ratio("a large simple query", "clicks.simple", "clicks.api", 1.2, "of the API")
 		ratio("a large prepared statement", "clicks.extended", "clicks.api", 1.2, "of the API")
+		ratio("a nested filter as a simple query", "nested.simple", "nested.api", 1.2, "of the API")
+		ratio("a nested filter as a prepared statement", "nested.extended", "nested.api", 1.2, "of the API")
 		ratio("a million rows as text", "text.port", "text.real", 2, "of PostgreSQL")
 		ratio("a million rows in binary", "binary.port", "binary.real", 2, "of PostgreSQL")
 	}
@@ -114,7 +119,16 @@ func (m *postgresMeasurement) run(ctx context.Context, port int, server *system.
 		return err
 	}
 	defer m.port.Close(ctx)
-	if err := errors.Join(m.againstAPI(ctx, "small"), m.againstAPI(ctx, "clicks")); err != nil {
+	const grouped = "SELECT country, count(*) AS n, sum(quantity) AS q FROM %s GROUP BY 1 ORDER BY 1"
+	for _, table := range []string{"small", "clicks"} {
+		if err := m.againstAPI(ctx, table, fmt.Sprintf(grouped, table), fmt.Sprintf(grouped, table)); err != nil {
+			return err
+		}
+	}
+	filtered := func(condition string) string {
+		return fmt.Sprintf(grouped, "clicks WHERE "+condition+" = '"+campaignSources[0]+"'")
+	}
+	if err := m.againstAPI(ctx, "nested", filtered("campaign->>'source'"), filtered("campaign.source")); err != nil {
 		return err
 	}
 
@@ -129,13 +143,12 @@ func (m *postgresMeasurement) run(ctx context.Context, port int, server *system.
 	return m.againstPostgreSQL(ctx)
 }
 
-func (m *postgresMeasurement) againstAPI(ctx context.Context, table string) error {
-	query := "SELECT country, count(*) AS n, sum(quantity) AS q FROM " + table + " GROUP BY 1 ORDER BY 1"
-	return m.interleave("postgres."+table, queriesPerRound, map[string]func() (int, error){
+func (m *postgresMeasurement) againstAPI(ctx context.Context, name, query, inDuckDB string) error {
+	return m.interleave("postgres."+name, queriesPerRound, map[string]func() (int, error){
 		".simple":   func() (int, error) { return countRows(ctx, m.port, query, pgx.QueryExecModeSimpleProtocol) },
 		".extended": func() (int, error) { return countRows(ctx, m.port, query, pgx.QueryExecModeCacheStatement) },
 		".api": func() (int, error) {
-			csv, err := m.viaAPI(ctx, query)
+			csv, err := m.viaAPI(ctx, inDuckDB)
 			return strings.Count(csv, "\n") - 1, err
 		},
 	})

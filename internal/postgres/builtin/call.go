@@ -98,6 +98,7 @@ func (e *Env) Emit(f *Function, args []Value, clauses Clauses) (Value, error) {
 	}
 
 	sql, err := f.Emit(c)
+	c.keep(Value{}, e.Spend(sql))
 	if c.err != nil {
 		return Value{}, c.err
 	}

@@ -310,6 +310,9 @@ func (c *Call) matches(v, pattern Value) string {
 		} else {
 			tests = append(tests, c.hasElement(v, part))
 		}
+		if c.keep(Value{}, c.Spend(tests[len(tests)-1])); c.err != nil {
+			return "NULL"
+		}
 	}
 	return "(" + strings.Join(tests, " AND ") + ")"
 }

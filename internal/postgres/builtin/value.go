@@ -61,6 +61,10 @@ type Env struct {
 	// Extension adds the functions and types that read the catalog. It may be nil.
 	Extension Extension
 
+	// AwaitRoom is called once if the statement turns out to need much memory. It may be nil.
+	AwaitRoom func() error
+	spent     int // see Spend
+
 	// Variables has the texts that Variable has been given, for engine.Translation.
 	Variables map[string]string
 	names     map[string]string // of the variables, by their texts

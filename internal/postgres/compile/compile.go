@@ -75,8 +75,8 @@ func Parse(text string) (Statement, error) {
 	if wrong, ok := errors.AsType[*parser.Error](err); ok {
 		return Statement{}, &sqlstate.Error{Code: sqlstate.SyntaxError, Message: wrong.Message, Position: wrong.Cursorpos}
 	}
-	if err != nil {
-		return Statement{}, err
+	if err != nil { // An escape in a constant can give any bytes.
+		return Statement{}, sqlstate.New(sqlstate.CharacterNotInRepertoire, "cannot read the query: %v", err)
 	}
 
 	if len(tree.Stmts) != 1 {
@@ -94,7 +94,7 @@ func (s Statement) Compile(env *builtin.Env, catalog Catalog, parameters []Param
 		return nil, err
 	}
 	if len(compiled.SQL) > engine.MaxTranslationBytes {
-		return nil, errTooComplex
+		return nil, builtin.ErrTooComplex
 	}
 
 	for _, p := range c.parameters {
@@ -118,16 +118,13 @@ type compiler struct {
 }
 
 // maxDepth bounds the nesting of expressions and queries.
-const maxDepth = 500
-
-var errTooComplex = sqlstate.New(sqlstate.StatementTooComplex, "the query is too complex").
-	WithHint("Split it, or pass many values as one parameter, as in id = ANY($1).")
+const maxDepth = 1000
 
 // descend counts a level of nesting, until the caller has called ascend.
 func (c *compiler) descend() error {
 	c.depth++
 	if c.depth > maxDepth {
-		return errTooComplex
+		return builtin.ErrTooComplex
 	}
 	return nil
 }

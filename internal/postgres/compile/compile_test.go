@@ -63,7 +63,7 @@ var descriptions = map[string]string{
 	"SELECT to_tsvector('a')":                     "0A000 at 8",
 	"SELECT '1'::money":                           "0A000 at 13",
 	"SELECT * FROM trips FOR UPDATE":              "25006 at 0",
-	"SELECT 1" + strings.Repeat(" + 1", maxDepth): "54001 at 10",
+	"SELECT 1" + strings.Repeat(" + 1", maxDepth): "54001 at 14",
 }
 
 func TestAQueryGetsPostgreSQLsNamesTypesAndErrors(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
-	"github.com/korvet-io/korvet/internal/query/engine"
 )
 
 func (c *compiler) expression(s *scope, node *ast.Node) (builtin.Value, error) {
@@ -27,13 +26,10 @@ func (c *compiler) expression(s *scope, node *ast.Node) (builtin.Value, error) {
 	}
 
 	v, err := c.byKind(s, node)
-	switch {
-	case err != nil:
+	if err != nil {
 		return v, c.at(err, locationOf(node))
-	case len(v.SQL) > engine.MaxTranslationBytes:
-		return v, errTooComplex
 	}
-	return v, nil
+	return v, c.Spend(v.SQL)
 }
 
 // isKeyed reports whether this very node is a key of the scope's grouping.

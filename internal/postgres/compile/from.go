@@ -124,6 +124,7 @@ func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 
 	for _, stored := range relation.Columns {
 		value, err := stored.Read(alias)
+		err = cmp.Or(err, c.Spend(value.SQL))
 		if err != nil {
 			return nil, err
 		}

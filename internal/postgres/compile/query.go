@@ -14,8 +14,9 @@ import (
 type query struct {
 	sql string
 	// columns have the names and the types. A value's SQL counts only if its type is unknown, since it is then a constant.
-	columns []column
-	plain   *plain // nil unless the query may be merged, in which case each value's SQL counts
+	columns    []column
+	isUnionAll bool   // Its SQL is one, so more can follow without parentheses.
+	plain      *plain // nil unless the query may be merged, in which case each value's SQL counts
 }
 
 // as returns the query as a part of FROM.
@@ -75,6 +76,7 @@ func (c *compiler) query(parent *scope, node *ast.SelectStmt, keepsUnknown bool)
 
 	if with != "" {
 		q.plain = nil
+		q.isUnionAll = false
 		q.sql = with + " SELECT * FROM " + q.as(c.newAlias())
 	}
 	return q, nil
@@ -152,6 +154,7 @@ func (c *compiler) conform(q *query, to []types.Type) (*query, error) {
 		conformed.columns = append(conformed.columns, column{q.columns[i].name, builtin.Value{Type: t}})
 	}
 
+	conformed.isUnionAll = q.isUnionAll && !isChanged
 	if isChanged {
 		conformed.sql = selectList(expressions) + " FROM " + q.as(alias)
 	}

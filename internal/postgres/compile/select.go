@@ -126,6 +126,9 @@ func (c *compiler) expandStar(s *scope, node *ast.Node) (targets []target, ok bo
 	}
 
 	for _, column := range columns {
+		if err := c.Spend(column.value.SQL); err != nil {
+			return nil, true, err
+		}
 		targets = append(targets, target{name: column.name, column: column, owner: owner})
 	}
 	return targets, true, nil

@@ -40,7 +40,7 @@ func (c *compiler) setOperation(s *scope, node *ast.SelectStmt) (*query, error) 
 	if err != nil {
 		return nil, err
 	}
-	return c.orderResult(s, &query{sql: sql, columns: left.columns}, node)
+	return c.orderResult(s, &query{sql: sql, columns: left.columns, isUnionAll: node.All && node.Op == ast.SetOperation_SETOP_UNION}, node)
 }
 
 func (c *compiler) commonTypes(operator string, left, right *query) ([]types.Type, error) {
@@ -80,6 +80,8 @@ func (c *compiler) combine(node *ast.SelectStmt, left, right *query) (string, er
 	operator := operatorName(node)
 	isUnion := node.Op == ast.SetOperation_SETOP_UNION
 	switch {
+	case node.All && isUnion && left.isUnionAll: // DuckDB limits the nesting.
+		return fmt.Sprintf("%s UNION ALL (%s)", left.sql, right.sql), nil
 	case node.All && (isUnion || !left.hasKeys()):
 		return fmt.Sprintf("(%s) %s ALL (%s)", left.sql, operator, right.sql), nil
 	case !left.hasKeys():

@@ -47,7 +47,7 @@ func (t Type) ToText(value string) string {
 	return t.ToJSON(value)
 }
 
-// scalarToJSON is a scalarForm. It names the schema of the functions that a dialect may have replaced.
+// scalarToJSON is a scalarForm.
 func scalarToJSON(typeName string) string {
 	switch typeName {
 	case "BOOLEAN", "TINYINT", "SMALLINT", "INTEGER", "UTINYINT", "USMALLINT", "UINTEGER":
@@ -56,12 +56,12 @@ func scalarToJSON(typeName string) string {
 		return `CASE WHEN isfinite(@) THEN @::VARCHAR WHEN isnan(@) THEN '"NaN"' ` +
 			`WHEN @ > 0 THEN '"Infinity"' WHEN @ < 0 THEN '"-Infinity"' END::JSON`
 	case "DECIMAL": // DuckDB prints .5 if a decimal has no digit before its point.
-		return `system.regexp_replace(@::VARCHAR, '^(-?)\.', '\10.')`
+		return `regexp_replace(@::VARCHAR, '^(-?)\.', '\10.')`
 	case "BLOB":
-		return `CASE WHEN system.regexp_full_match(hex(@), '` + sqltext.UTF8InHex + `') THEN to_json(system.decode(@)) ` +
+		return `CASE WHEN regexp_full_match(hex(@), '` + sqltext.UTF8InHex + `') THEN to_json(decode(@)) ` +
 			`WHEN @ IS NOT NULL THEN json_object('base64', base64(@)) END`
 	case "TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP_MS", "TIMESTAMP_NS", "TIMESTAMP WITH TIME ZONE":
-		return `replace(system.regexp_replace(@::VARCHAR, '(\d) (\d)', '\1T\2'), '+00', 'Z')`
+		return `replace(regexp_replace(@::VARCHAR, '(\d) (\d)', '\1T\2'), '+00', 'Z')`
 	}
 	return "@::VARCHAR"
 }

@@ -1,6 +1,12 @@
 package postgres
 
-import "github.com/korvet-io/korvet/internal/postgres/sqlstate"
+import (
+	"context"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+)
 
 const (
 	// freeBytes of each connection are not counted, so that others cannot keep it from running small queries.
@@ -9,7 +15,7 @@ const (
 	itemBytes = 512
 	// columnBytes is about the size of a column's description, or of a parameter apart from its value.
 	columnBytes = 160
-	// lexedBytes is about the memory for each byte of a query while it is parsed or translated.
+	// lexedBytes is about the memory for each byte of a query while it is parsed or compiled.
 	lexedBytes = 64
 )
 
@@ -50,3 +56,24 @@ func (a *account) resize(item *int, bytes int) error {
 }
 
 func counted(bytes int64) int64 { return max(bytes-freeBytes, 0) }
+
+// smallQueryBytes is the size of a text up to which its tree and the stack for reading it are always small.
+const smallQueryBytes = 16 << 10
+
+// compilationRoom is one compilation's claim to one of the server's slots for large ones.
+type compilationRoom struct {
+	ctx    context.Context
+	slots  *semaphore.Weighted
+	isHeld bool
+}
+
+func (r *compilationRoom) await() error {
+	r.isHeld = r.isHeld || r.slots.Acquire(r.ctx, 1) == nil
+	return context.Cause(r.ctx)
+}
+
+func (r *compilationRoom) release() {
+	if r.isHeld {
+		r.slots.Release(1)
+	}
+}

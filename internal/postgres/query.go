@@ -24,6 +24,14 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 	}
 	defer c.memory.giveBack(len(text) * lexedBytes)
 
+	room := compilationRoom{ctx: ctx, slots: c.server.largeCompilations}
+	defer room.release()
+	if len(text) > smallQueryBytes {
+		if err := room.await(); err != nil {
+			return nil, nil, err
+		}
+	}
+
 	parsed, err := compile.Parse(text)
 	if err != nil {
 		return nil, nil, err
@@ -37,18 +45,8 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 	c.transaction.began = cmp.Or(c.transaction.began, now)
 	env := &builtin.Env{
 		Zone: c.settings.Zone(), IntervalStyle: c.settings.IntervalStyle(), TransactionStart: c.transaction.began, StatementStart: now,
+		AwaitRoom: room.await,
 	}
-	isLarge := false
-	env.AwaitRoom = func() error {
-		isLarge = c.server.largeCompilations.Acquire(ctx, 1) == nil
-		return context.Cause(ctx)
-	}
-	defer func() {
-		if isLarge {
-			c.server.largeCompilations.Release(1)
-		}
-	}()
-
 	about := catalog.Session{Database: c.server.opt.Database, User: c.user, ProcessID: int32(c.key.ProcessID), Settings: c.settings}
 	relations := c.server.catalog.Read(ctx, about, env, catalog.Statement{Tree: parsed.Tree, Parameters: parameters, Use: use})
 	compiled, err := parsed.Compile(env, relations, parameters)

@@ -310,7 +310,8 @@ func (c *Call) matches(v, pattern Value) string {
 		} else {
 			tests = append(tests, c.hasElement(v, part))
 		}
-		if c.keep(Value{}, c.Spend(tests[len(tests)-1])); c.err != nil {
+		c.keep(Value{}, c.Spend(tests[len(tests)-1]))
+		if c.err != nil {
 			return "NULL"
 		}
 	}

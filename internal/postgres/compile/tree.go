@@ -35,26 +35,31 @@ func locationOf(node *ast.Node) int32 {
 	return -1
 }
 
-// Walk calls visit for a node and those below it. It skips the nodes below one for which visit returns false.
-func Walk(node *ast.Node, visit func(*ast.Node) bool) { walk(reflect.ValueOf(node), visit) }
+// Walk calls visit for a node and those below it. It skips the nodes below one for which visit returns false, and those
+// that lie too deep to be compiled.
+func Walk(node *ast.Node, visit func(*ast.Node) bool) { walk(reflect.ValueOf(node), visit, 0) }
 
-func walk(v reflect.Value, visit func(*ast.Node) bool) {
+func walk(v reflect.Value, visit func(*ast.Node) bool, depth int) {
+	const maxWalked = 4 * maxDepth // A level of nesting can have several nodes.
+
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
-		if v.IsNil() {
-			return
-		}
-		if node, isNode := v.Interface().(*ast.Node); !isNode || visit(node) {
-			walk(v.Elem(), visit)
+		node, isNode := v.Interface().(*ast.Node)
+		switch {
+		case v.IsNil():
+		case !isNode:
+			walk(v.Elem(), visit, depth)
+		case depth < maxWalked && visit(node):
+			walk(v.Elem(), visit, depth+1)
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
-			walk(v.Index(i), visit)
+			walk(v.Index(i), visit, depth)
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if field := v.Field(i); field.CanInterface() {
-				walk(field, visit)
+				walk(field, visit, depth)
 			}
 		}
 	}

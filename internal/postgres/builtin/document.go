@@ -101,14 +101,17 @@ func lookUp(root string, steps []string) string {
 		return root
 	}
 
+	// A pointer would take a number for a key and for an index alike.
+	for i, step := range slices.Backward(steps) {
+		if _, err := strconv.Atoi(strings.TrimSpace(step[1:])); err == nil || step[1:] == "-" {
+			return lookUp(follow(root, stepList(steps[:i+1])), steps[i+1:])
+		}
+	}
+
 	pointer := ""
 	var repeats []string
 	for _, step := range steps {
 		key := step[1:]
-		if _, err := strconv.Atoi(strings.TrimSpace(key)); err == nil || key == "-" { // A pointer would take it for an index too.
-			return follow(root, stepList(steps))
-		}
-
 		pointer += "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(key)
 		quoted := regexp.QuoteMeta(quoteKey(key))
 		repeats = append(repeats, quoted+`\s*:(?s:.*)`+quoted+`\s*:`)
@@ -116,8 +119,9 @@ func lookUp(root string, steps []string) string {
 
 	// Each CASE gives NULL for a document that needs follow, and an empty text for one without the value.
 	return Let(func(v ...string) string {
-		found := Expand(`CASE WHEN starts_with($2, '"') OR NOT regexp_matches($2, '\d[.eE]') THEN $2
+		found := Expand(`CASE WHEN starts_with($2, '"') OR NOT regexp_matches($2, '(^|[\[:,])-?\d+[.eE]') THEN $2
 			WHEN NOT `+isContainer("$2")+` THEN nullif(regexp_extract(split_part($1, $3, 2), '^\s*:\s*([-+.\deE]+)', 1), '')
+			WHEN contains($1, $3 || ':' || $2) THEN $2
 			WHEN NOT regexp_matches($1, '`+respelledNumber+`') THEN $2 END`,
 			v[0], fmt.Sprintf("coalesce(CAST(json_extract(%s, %s) AS VARCHAR), '')", v[0], Quote(pointer)), Quote(quoteKey(steps[len(steps)-1][1:])))
 		return nullIf(fmt.Sprintf("coalesce(CASE WHEN NOT regexp_matches(%s, %s) THEN %s END, %s)",

@@ -52,7 +52,9 @@ const (
 // follow returns the value at a path, which is a list of steps.
 func follow(document, steps string) string {
 	next := Let(func(items ...string) string {
-		member := Expand("list_filter($1, lambda member: "+memberKey("member")+" = substr(step, 2))[-1]", items[0])
+		hasKey := `CASE WHEN contains(member, '\') THEN ` + memberKey("member") + ` = substr(step, 2) ` +
+			`ELSE starts_with(member, '"' || substr(step, 2) || '"') AND NOT contains(step, '"') END`
+		member := Expand("list_filter($1, lambda member: "+hasKey+")[-1]", items[0])
 		index := `CASE WHEN regexp_full_match(step, '.\s*[-+]?\d+') THEN TRY_CAST(substr(step, 2) AS INTEGER) END`
 		return fmt.Sprintf("CASE WHEN starts_with(parent, '{') THEN %s ELSE %s END",
 			memberValue(member), Expand("list_extract($1, $2 + CASE WHEN $2 < 0 THEN 0 ELSE 1 END)", items[0], index))

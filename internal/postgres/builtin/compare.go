@@ -17,7 +17,13 @@ func comparisons() (entries []Entry) {
 	for _, operator := range []string{"=", "<>", "<", "<=", ">", ">="} {
 		emit := func(c *Call) (string, error) {
 			keys, err := c.CommonKeys(c.Args...)
-			return strings.Join(keys, " "+operator+" "), err
+			sql := strings.Join(keys, " "+operator+" ")
+
+			// DuckDB would join two bounds into a BETWEEN, which it lacks for these types.
+			if t := c.Args[0].Type; (t.Element != nil || t.Is(types.Record)) && operator != "=" {
+				sql = "CAST(CAST(" + sql + " AS TINYINT) AS BOOLEAN)"
+			}
+			return sql, err
 		}
 		entries = append(entries, forEach(ordered, Entry{operator + "(T, T) bool", emit})...)
 		entries = append(entries, Entry{operator + "(float4, float8) bool", emit}, Entry{operator + "(float8, float4) bool", emit})

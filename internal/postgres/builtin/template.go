@@ -92,6 +92,12 @@ func mixesTables(expressions []string) bool {
 	return followsConstant || slices.ContainsFunc(aliases, func(alias string) bool { return alias != aliases[0] })
 }
 
+// ReadsOnly reports whether an expression reads the table with an alias, and no other.
+func ReadsOnly(sql, alias string) bool {
+	aliases := tableAlias.FindAllString(sql, -1)
+	return aliases != nil && !slices.ContainsFunc(aliases, func(other string) bool { return other != alias+"." })
+}
+
 func indexOf(placeholder string) int {
 	n, _ := strconv.Atoi(placeholder[1:])
 	return n - 1

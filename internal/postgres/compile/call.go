@@ -1,6 +1,7 @@
 package compile
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sqlc-dev/oliphant/ast"
@@ -18,13 +19,14 @@ func (c *compiler) call(s *scope, node *ast.FuncCall) (builtin.Value, error) {
 	case node.Over != nil:
 		return c.windowCall(s, name, node)
 	case node.AggWithinGroup || c.Has(name, builtin.Aggregate):
-		return c.aggregateCall(s, name, node)
+		return c.aggregateCall(s.ownerOf(&ast.Node{Node: &ast.Node_FuncCall{FuncCall: node}}), name, node)
 	}
 
 	nodes, err := positional(name, node.Args)
 	if err != nil {
 		return builtin.Value{}, err
 	}
+	sets := s.level.sets
 	args, err := c.expressions(s, nodes)
 	if err != nil {
 		return builtin.Value{}, err
@@ -43,6 +45,8 @@ func (c *compiler) call(s *scope, node *ast.FuncCall) (builtin.Value, error) {
 		return builtin.Value{}, wrongCall("WITHIN GROUP is required for ordered-set aggregate %s", name)
 	case node.AggStar || node.AggDistinct || node.AggOrder != nil || node.AggFilter != nil:
 		return builtin.Value{}, wrongCall("%s is not an aggregate function", name)
+	case f.Kind == builtin.Set && s.level.sets > sets:
+		return builtin.Value{}, builtin.Unsupported("a set-returning function in the arguments of another").WithHint("Move the inner one to FROM.")
 	}
 
 	v, err := c.Emit(f, args, builtin.Clauses{})
@@ -86,6 +90,8 @@ func (c *compiler) setCall(s *scope, set builtin.Value) (builtin.Value, error) {
 	case s.clause.name == "GROUP BY":
 		return c.groupedSet(s, set)
 	}
+
+	s.level.sets++
 	return builtin.Value{SQL: "unnest(" + set.SQL + ")", Type: set.Type}, nil
 }
 
@@ -97,11 +103,34 @@ func (c *compiler) aggregateCall(s *scope, name string, node *ast.FuncCall) (bui
 	case err != nil:
 		return v, err
 	case ownAfter == own && outerAfter > outer: // PostgreSQL would give it to the outer query.
-		return v, builtin.Unsupported("an aggregate that reads only the columns of an outer query")
+		return v, builtin.Unsupported("an aggregate of a subquery that reads only the columns of an outer query")
+	case s.grouping == nil && s.clause.allowsWindows: // Only a subquery of the select list has it.
+		return v, builtin.Unsupported("an aggregate in a subquery as the only one of the outer query")
 	case s.grouping == nil:
 		return v, sqlstate.New(sqlstate.GroupingError, "aggregate functions are not allowed in %s", s.clause.name)
 	}
 	return s.grouping.compute(v), nil
+}
+
+// ownerOf returns the scope of the SELECT that computes an aggregate: the innermost whose columns the call reads.
+// It leaves a call with a subquery where it stands.
+func (s *scope) ownerOf(call *ast.Node) *scope {
+	owners := map[*scope]bool{}
+	Walk(call, func(node *ast.Node) bool {
+		if reference := node.GetColumnRef(); reference != nil {
+			_, owner, _ := s.find(names(reference.Fields))
+			owners[cmp.Or(owner, s)] = true
+		}
+		owners[s] = owners[s] || node.GetSubLink() != nil
+		return !owners[s]
+	})
+
+	for owner := s; owner != nil; owner = owner.parent {
+		if owners[owner] {
+			return owner
+		}
+	}
+	return s
 }
 
 // reads counts the references so far to the columns of the scope's SELECT, and to those of the surrounding ones.
@@ -158,6 +187,9 @@ func (c *compiler) aggregate(s *scope, name string, node *ast.FuncCall, clauses 
 		}
 	}
 
+	if node.AggWithinGroup && c.Has(name, builtin.Window) {
+		return builtin.Value{}, builtin.Unsupported("%s with WITHIN GROUP", name)
+	}
 	f, err := c.Resolve(name, args)
 	if err != nil {
 		return builtin.Value{}, err
@@ -173,8 +205,6 @@ func checkAggregate(f *builtin.Function, node *ast.FuncCall) error {
 	switch {
 	case f.Kind == builtin.Scalar || f.Kind == builtin.Set:
 		return wrongCall("%s is not a window function nor an aggregate function", f.Name)
-	case f.Kind == builtin.Window && node.AggWithinGroup:
-		return builtin.Unsupported("%s with WITHIN GROUP", f.Name)
 	case node.AggWithinGroup != (f.Kind == builtin.Ordered):
 		return wrongCall("WITHIN GROUP is for ordered-set aggregates, and required for them")
 	case f.Kind == builtin.Aggregate && len(f.Args) == 0 && !node.AggStar:

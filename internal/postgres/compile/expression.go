@@ -19,7 +19,7 @@ func (c *compiler) expression(s *scope, node *ast.Node) (builtin.Value, error) {
 	}
 
 	// A constant keeps its value, and a column finds its key by itself.
-	if s.grouping != nil && node.GetColumnRef() == nil && (node.GetAConst() == nil || s.grouping.hasSets && s.isKeyed(node)) {
+	if s.grouping != nil && node.GetColumnRef() == nil && (node.GetAConst() == nil || s.level.hasGroupingSets && s.isKeyed(node)) {
 		if key := s.grouping.find(s, target{node: node}); key != nil {
 			return key.grouped, nil
 		}
@@ -61,7 +61,7 @@ func (c *compiler) byKind(s *scope, node *ast.Node) (builtin.Value, error) {
 	case *ast.Node_SqlvalueFunction:
 		return c.valueFunction(n.SqlvalueFunction)
 	case *ast.Node_GroupingFunc:
-		return c.groupingFunction(s, n.GroupingFunc)
+		return c.groupingFunction(s.ownerOf(node), n.GroupingFunc)
 	case *ast.Node_CaseExpr:
 		return c.caseExpression(s, n.CaseExpr)
 	case *ast.Node_CoalesceExpr:

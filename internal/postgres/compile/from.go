@@ -27,6 +27,9 @@ type place struct {
 	scope    *scope    // has the query's WITH, and none of its FROM
 	before   namespace // what LATERAL can see
 	isPadded bool      // An outer join may add rows of NULLs.
+
+	// keepsEmpty marks the right side of LEFT JOIN ... ON true, which has one row of NULLs if it has no others.
+	keepsEmpty bool
 }
 
 func (c *compiler) fromList(s *scope, nodes []*ast.Node) (*fromItem, error) {
@@ -48,7 +51,7 @@ func (c *compiler) fromList(s *scope, nodes []*ast.Node) (*fromItem, error) {
 	}
 
 	return &fromItem{namespace: all, sql: func() string {
-		parts := []string{"(SELECT true) AS " + c.newAlias()}
+		parts := []string{oneRow(c.newAlias())}
 		if len(items) > 0 {
 			parts = nil
 		}
@@ -58,6 +61,8 @@ func (c *compiler) fromList(s *scope, nodes []*ast.Node) (*fromItem, error) {
 		return strings.Join(parts, ", ")
 	}}, nil
 }
+
+func oneRow(alias string) string { return "(SELECT true) AS " + alias }
 
 func checkNames(a, b namespace) error {
 	for _, one := range a.sources {
@@ -103,6 +108,9 @@ func (c *compiler) fromItem(p place, node *ast.Node) (*fromItem, error) {
 func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 	alias := c.newAlias()
 	if common := p.scope.commonTable(node.Relname); common != nil && node.Schemaname == "" {
+		if err := common.noteReading(p); err != nil {
+			return nil, err
+		}
 		if item, err := common.query.merge(p, &source{name: node.Relname}, node.Alias); item != nil {
 			return item, err
 		}
@@ -165,6 +173,10 @@ func (c *compiler) sample(p place, node *ast.RangeTableSample) (*fromItem, error
 	if alias == "" {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "TABLESAMPLE clause can only be applied to tables")
 	}
+
+	// The sample is one of the table's rows, and not of their elements.
+	level := p.scope.level
+	level.expandables = slices.DeleteFunc(level.expandables, func(x *expandable) bool { return x.alias == alias })
 	item.sql = func() string {
 		return fmt.Sprintf("(SELECT * FROM %s WHERE 100 * random() < %s) AS %s", whole(), builtin.Expand(checked, percent.SQL), alias)
 	}
@@ -198,15 +210,19 @@ func newItem(p place, sql, alias string, s *source, given *ast.Alias) (*fromItem
 	if err := s.rename(given); err != nil {
 		return nil, err
 	}
+
+	host := &expandable{alias: alias}
 	if p.isPadded {
 		s.mark = alias + `."#row"`
+	} else {
+		p.scope.level.expandables = append(p.scope.level.expandables, host)
 	}
 
-	return &fromItem{namespace: namespace{[]*source{s}, s.columns}, sql: func() string {
+	return &fromItem{namespace: s.namespace(), sql: func() string {
 		if s.isMarked {
 			return fmt.Sprintf(`(SELECT *, true AS "#row" FROM %s) AS %s`, sql, alias)
 		}
-		return sql + " AS " + alias
+		return host.expand(sql + " AS " + alias)
 	}}, nil
 }
 
@@ -231,11 +247,14 @@ func (s *source) rename(given *ast.Alias) error {
 
 func (c *compiler) join(p place, node *ast.JoinExpr) (*fromItem, error) {
 	kind := strings.TrimPrefix(node.Jointype.String(), "JOIN_")
-	left, err := c.fromItem(place{p.scope, p.before, p.isPadded || kind == "RIGHT" || kind == "FULL"}, node.Larg)
+	left, err := c.fromItem(place{scope: p.scope, before: p.before, isPadded: p.isPadded || kind == "RIGHT" || kind == "FULL"}, node.Larg)
 	if err != nil {
 		return nil, err
 	}
-	right, err := c.fromItem(place{p.scope, p.before.with(left.namespace), p.isPadded || kind == "LEFT" || kind == "FULL"}, node.Rarg)
+	right, err := c.fromItem(place{
+		scope: p.scope, before: p.before.with(left.namespace), isPadded: p.isPadded || kind == "LEFT" || kind == "FULL",
+		keepsEmpty: !p.isPadded && kind == "LEFT" && node.Quals.GetAConst().GetBoolval().GetBoolval(),
+	}, node.Rarg)
 	if err != nil {
 		return nil, err
 	}
@@ -266,7 +285,7 @@ func (c *compiler) join(p place, node *ast.JoinExpr) (*fromItem, error) {
 
 	whole := &source{columns: joined.columns}
 	err = whole.rename(node.Alias)
-	joined.namespace = namespace{[]*source{whole}, whole.columns}
+	joined.namespace = whole.namespace()
 	return joined, err
 }
 
@@ -307,7 +326,11 @@ func (c *compiler) joinUsing(joined, left, right *fromItem, node *ast.JoinExpr) 
 
 	joined.columns = slices.Concat(merged, joined.columns)
 	if node.JoinUsingAlias != nil {
-		joined.sources = append(joined.sources, &source{name: node.JoinUsingAlias.Aliasname, columns: merged})
+		common := &source{name: node.JoinUsingAlias.Aliasname, columns: merged}
+		if err := checkNames(joined.namespace, common.namespace()); err != nil {
+			return "", err
+		}
+		joined.sources = append(joined.sources, common)
 	}
 	return strings.Join(conditions, " AND "), nil
 }

@@ -33,9 +33,29 @@ func (c *compiler) functionTable(p place, node *ast.RangeFunction) (*fromItem, e
 	}
 
 	alias := c.newAlias()
+	host := p.hostOf(sets)
+	if host == nil {
+		table := functionSource(node, sets, func(i int) string { return alias + "." + columnAlias(i) })
+		return newItem(p, c.unnest(sets, node.Ordinality), alias, table, node.Alias)
+	}
+
+	e := expansion{name: alias, sets: sets, isNumbered: node.Ordinality || p.keepsEmpty, keepsEmpty: p.keepsEmpty}
+	host.expansions = append(host.expansions, e)
+	read := func(i int) string { return host.alias + "." + e.column(i) }
+	table := functionSource(node, sets, read)
+	if p.keepsEmpty {
+		table.mark = read(len(sets)) + " IS NOT NULL"
+	}
+
+	err := table.rename(node.Alias)
+	return &fromItem{namespace: table.namespace(), sql: func() string { return oneRow(alias) }}, err
+}
+
+// functionSource has the columns of some sets. read returns the SQL for the element of one, and after the last for the row's number.
+func functionSource(node *ast.RangeFunction, sets []rowSet, read func(index int) string) *source {
 	table := &source{name: sets[0].function}
 	for i, set := range sets {
-		value := builtin.Value{SQL: alias + "." + columnAlias(i), Type: set.Type}
+		value := builtin.Value{SQL: read(i), Type: set.Type}
 		for j, field := range set.Type.Fields {
 			table.columns = append(table.columns, &column{field.Name, value.Field(j)})
 		}
@@ -51,9 +71,9 @@ func (c *compiler) functionTable(p place, node *ast.RangeFunction) (*fromItem, e
 		table.columns = append(table.columns, &column{cmp.Or(set.column, name), value})
 	}
 	if node.Ordinality {
-		table.columns = append(table.columns, &column{"ordinality", builtin.Value{SQL: alias + "." + columnAlias(len(sets)), Type: types.Int8}})
+		table.columns = append(table.columns, &column{"ordinality", builtin.Value{SQL: read(len(sets)), Type: types.Int8}})
 	}
-	return newItem(p, c.unnest(sets, node.Ordinality), alias, table, node.Alias)
+	return table
 }
 
 // unnest returns a table with a column for each set, and then one that counts the rows if isNumbered.
@@ -66,16 +86,25 @@ func (c *compiler) unnest(sets []rowSet, isNumbered bool) string {
 		return "(" + selectList([]string{"unnest(" + sets[0].SQL + ")"}) + ")"
 	}
 
-	var lists, columns, lengths []string
+	var lists, names []string
 	for i, set := range sets {
 		lists = append(lists, set.SQL)
-		columns = append(columns, fmt.Sprintf("unnest(%s.%s)", alias, columnAlias(i)))
-		lengths = append(lengths, fmt.Sprintf("len(%s.%s)", alias, columnAlias(i)))
+		names = append(names, alias+"."+columnAlias(i))
+	}
+	return fmt.Sprintf("(%s FROM (%s) AS %s)", selectList(sideBySide(names, isNumbered)), selectList(lists), alias)
+}
+
+// sideBySide returns the outputs for the elements of some lists, and then one that counts the rows if isNumbered.
+func sideBySide(lists []string, isNumbered bool) (columns []string) {
+	var lengths []string
+	for _, list := range lists {
+		columns = append(columns, "unnest("+list+")")
+		lengths = append(lengths, "len("+list+")")
 	}
 	if isNumbered {
 		columns = append(columns, "unnest(generate_series(1, greatest("+strings.Join(lengths, ", ")+")))")
 	}
-	return fmt.Sprintf("(%s FROM (%s) AS %s)", selectList(columns), selectList(lists), alias)
+	return columns
 }
 
 // rowSets returns one set, or one for each argument of unnest.

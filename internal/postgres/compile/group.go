@@ -18,7 +18,6 @@ type grouping struct {
 	keys    []groupKey
 	outputs []string          // the layer's select list
 	names   map[string]string // of the outputs, by their SQL
-	hasSets bool
 }
 
 type groupKey struct {
@@ -27,13 +26,14 @@ type groupKey struct {
 	grouped builtin.Value // as the clauses above the layer read it
 }
 
-func (c *compiler) isGrouped(node *ast.SelectStmt) bool {
+func (c *compiler) isGrouped(s *scope, node *ast.SelectStmt) bool {
 	isGrouped := node.GroupClause != nil || node.HavingClause != nil
 	for _, item := range slices.Concat(node.TargetList, node.SortClause, node.DistinctClause, node.WindowClause) {
 		Walk(item, func(node *ast.Node) bool {
 			if call := node.GetFuncCall(); call != nil && call.Over == nil {
 				name := builtinName(call.Funcname)
-				isGrouped = isGrouped || call.AggWithinGroup || c.Has(name, builtin.Aggregate)
+				isAggregate := call.AggWithinGroup || c.Has(name, builtin.Aggregate)
+				isGrouped = isGrouped || (isAggregate && s.ownerOf(node) == s)
 			}
 			return !isGrouped && node.GetSelectStmt() == nil
 		})
@@ -48,7 +48,6 @@ func (c *compiler) group(sel *selection) error {
 	}
 
 	g := &grouping{alias: c.newAlias(), names: map[string]string{}}
-	g.hasSets = slices.ContainsFunc(sel.node.GroupClause, func(node *ast.Node) bool { return node.GetGroupingSet() != nil })
 	groupBy, err := c.groupItems(sel, g, sel.node.GroupClause)
 	if err != nil {
 		return err
@@ -134,6 +133,12 @@ func (c *compiler) groupItem(sel *selection, g *grouping, node *ast.Node) (strin
 		if index >= 0 {
 			t = sel.targets[index]
 		}
+
+		// PostgreSQL would take the two outputs for different keys.
+		isRepeated := slices.ContainsFunc(sel.targets[:max(index, 0)], func(earlier target) bool { return s.sameTargets(earlier, t) })
+		if isRepeated && s.level.hasGroupingSets {
+			return "", builtin.Unsupported("grouping sets with an output that repeats an earlier one")
+		}
 	}
 
 	if key := g.find(s, t); key != nil {
@@ -169,7 +174,7 @@ func (c *compiler) addKey(s *scope, g *grouping, t target) (string, error) {
 	key.column = s.columnOf(t)
 	switch {
 	case !builtin.HasKey(v.Type):
-	case g.hasSets:
+	case s.level.hasGroupingSets:
 		v.SQL = fmt.Sprintf("CASE WHEN GROUPING(%s) = 0 THEN first(%s) END", key.name, v.SQL)
 	default:
 		v.SQL = "first(" + v.SQL + ")"

@@ -59,6 +59,11 @@ func (c *compiler) operation(s *scope, node *ast.A_Expr) (builtin.Value, error) 
 		return c.Call(name, v)
 	}
 
+	link := node.Rexpr.GetSubLink()
+	if node.Kind == ast.A_Expr_Kind_AEXPR_OP && node.Lexpr.GetRowExpr() != nil && link.GetSubLinkType() == ast.SubLinkType_EXPR_SUBLINK {
+		return c.comparisonWithRow(s, name, node.Lexpr, link)
+	}
+
 	nodes := []*ast.Node{node.Lexpr, node.Rexpr}
 	if list := node.Rexpr.GetList(); list != nil {
 		nodes = append(nodes[:1], list.Items...)
@@ -253,6 +258,8 @@ func (c *compiler) nullIf(a, b builtin.Value) (builtin.Value, error) {
 	return builtin.Value{SQL: sql, Type: result.Type}, err
 }
 
+var errNotBoolean = sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean")
+
 // quantified compiles an operator with ANY or ALL of an array.
 func (c *compiler) quantified(operator string, subject, array builtin.Value, isAll bool) (_ builtin.Value, err error) {
 	if array.Type.Is(types.Unknown) {
@@ -312,6 +319,9 @@ func (c *compiler) quantifiedConstant(operator string, subject, array builtin.Va
 		if err != nil {
 			return v, err
 		}
+		if !v.Type.Is(types.Bool) {
+			return v, errNotBoolean
+		}
 		conditions = append(conditions, v.SQL)
 
 		// A numeric's key depends on its scale, so only other types can stand in a list.
@@ -342,7 +352,7 @@ func (c *compiler) quantifiedList(operator string, subject, array builtin.Value,
 			var v builtin.Value
 			v, err = c.Call(operator, subject, builtin.Value{SQL: element, Type: *array.Type.Element})
 			if err == nil && !v.Type.Is(types.Bool) {
-				err = sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean")
+				err = errNotBoolean
 			}
 			return v.SQL
 		})

@@ -22,6 +22,9 @@ type ordering struct {
 
 	limit, offset string // "" if there is none
 	keepsTies     bool
+
+	// isStable keeps the order of rows that sort alike. Those are the elements of a set, which PostgreSQL leaves in their order.
+	isStable bool
 }
 
 // finish compiles the targets, and applies DISTINCT, ORDER BY and LIMIT.
@@ -32,9 +35,13 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 	}
 
 	inner := &query{}
+	level := sel.scope.level
+	sortsBySet := false
 	var expressions []string
 	for i, t := range sel.targets {
+		sets := level.sets
 		v, err := c.value(sel.scope, t)
+		sortsBySet = sortsBySet || (level.sets > sets && slices.Contains(o.sorted, i))
 		if err == nil && (!keepsUnknown || slices.Contains(o.sorted, i) || slices.Contains(o.distinct, i)) {
 			v, err = c.known(v)
 		}
@@ -47,6 +54,12 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 	if sel.from == "" {
 		sel.from = sel.rows()
 	}
+
+	// PostgreSQL computes such sets after DISTINCT ON.
+	if level.sets > 0 && !sortsBySet && o.distinct != nil && sel.node.SortClause != nil && sel.node.DistinctClause[0].GetNode() != nil {
+		return nil, builtin.Unsupported("DISTINCT ON with a set-returning function in another output").WithHint("Move DISTINCT ON to a subquery.")
+	}
+	o.isStable = o.distinct == nil && (level.sets > 0 || (level.expansions() > 0 && sel.scope.grouping == nil))
 
 	q := &query{columns: inner.columns[:o.outputs]}
 	if o.sortsFirst(sel, inner) {
@@ -64,7 +77,7 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 // sortsFirst reports whether to choose the rows before computing their outputs. DuckDB would compute those of all rows,
 // which for a nested column means parsing every record.
 func (o *ordering) sortsFirst(sel *selection, inner *query) bool {
-	if sel.tableAlias == "" || o.limit == "" || o.sorted == nil || o.distinct != nil || o.keepsTies {
+	if sel.tableAlias == "" || o.limit == "" || o.sorted == nil || o.distinct != nil || o.keepsTies || o.isStable {
 		return false
 	}
 	isCostly := func(c column) bool { return strings.Contains(c.value.SQL, "json") }
@@ -212,6 +225,9 @@ func (o *ordering) orderBy(value func(index int) builtin.Value) (string, error) 
 	return strings.Join(items, ", "), nil
 }
 
+// maxCount bounds a number of rows. DuckDB takes no more, and no table has as many.
+const maxCount = 1 << 61
+
 // count compiles the number after LIMIT or OFFSET. It returns "" for none.
 func (c *compiler) count(s *scope, node *ast.Node, negative sqlstate.Code) (string, error) {
 	if node == nil {
@@ -230,7 +246,6 @@ func (c *compiler) count(s *scope, node *ast.Node, negative sqlstate.Code) (stri
 	case n < 0:
 		return "", sqlstate.New(negative, "%s", message)
 	}
-	const maxCount = 1 << 61 // DuckDB takes no more, and no table has as many rows.
 	return strconv.Itoa(min(n, maxCount)), nil
 }
 
@@ -275,6 +290,9 @@ func (o *ordering) apply(inner *query, alias string) (string, error) {
 	}
 	if o.keepsTies && o.limit != "" {
 		rows += fmt.Sprintf(" QUALIFY %s", o.ties(order))
+	}
+	if o.isStable {
+		order += ", row_number() OVER ()"
 	}
 	if order != "" {
 		rows += " ORDER BY " + order

@@ -14,8 +14,8 @@ import (
 
 // plain has the clauses of a SELECT that only filters the rows of one item, and computes something from each.
 type plain struct {
-	from       *fromItem
-	conditions []string
+	from  *fromItem
+	level *level
 }
 
 // maxMergedBytes bounds an output that is repeated at each of its uses.
@@ -29,9 +29,11 @@ func isPlain(node *ast.SelectStmt, outputs []column) bool {
 }
 
 // merge returns the item for a query in FROM that has been merged, or nil if it cannot be. An outer join must be able to
-// make all of its columns NULL, and to tell its conditions from the outer query's.
+// make all of its columns NULL, and to tell its conditions from the outer query's. Grouping sets must be able to tell columns
+// with the same expression apart.
 func (q *query) merge(p place, named *source, given *ast.Alias) (*fromItem, error) {
-	if q.plain == nil || p.isPadded {
+	level := p.scope.level
+	if q.plain == nil || p.isPadded || level.hasGroupingSets {
 		return nil, nil
 	}
 
@@ -40,6 +42,7 @@ func (q *query) merge(p place, named *source, given *ast.Alias) (*fromItem, erro
 	}
 	err := named.rename(given)
 
-	p.scope.level.conditions = append(p.scope.level.conditions, q.plain.conditions...)
-	return &fromItem{namespace{[]*source{named}, named.columns}, q.plain.from.sql, q.plain.from.alias}, err
+	level.conditions = append(level.conditions, q.plain.level.conditions...)
+	level.expandables = append(level.expandables, q.plain.level.expandables...)
+	return &fromItem{named.namespace(), q.plain.from.sql, q.plain.from.alias}, err
 }

@@ -39,6 +39,15 @@ func (q *query) readAll(alias string) []*column {
 	return columns
 }
 
+// values is readAll without the names.
+func (q *query) values(alias string) []builtin.Value {
+	values := make([]builtin.Value, len(q.columns))
+	for i := range values {
+		values[i] = q.read(alias, i)
+	}
+	return values
+}
+
 // subquery compiles a query whose unknown columns are text, as all are but those of a set operation's operands.
 func (c *compiler) subquery(parent *scope, node *ast.Node) (*query, error) {
 	if node.GetSelectStmt() == nil {

@@ -41,6 +41,8 @@ type namespace struct {
 	columns []*column // those that need no qualifier, in the order of a star
 }
 
+func (s *source) namespace() namespace { return namespace{[]*source{s}, s.columns} }
+
 func (n namespace) with(other namespace) namespace {
 	return namespace{slices.Concat(n.sources, other.sources), slices.Concat(n.columns, other.columns)}
 }
@@ -60,6 +62,10 @@ type scope struct {
 type level struct {
 	windows []*ast.WindowDef
 	reads   int // counts the references to its columns
+	sets    int // counts the calls of set-returning functions in its outputs
+
+	expandables     []*expandable // in its FROM, and in that of the subqueries that it has merged
+	hasGroupingSets bool
 
 	conditions []string // of its WHERE, after those of the subqueries that it has merged
 	groupedSet string   // a table for FROM that has the rows of a set-returning function in GROUP BY, or ""

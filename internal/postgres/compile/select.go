@@ -35,17 +35,18 @@ type target struct {
 }
 
 func (c *compiler) selection(outer *scope, node *ast.SelectStmt, keepsUnknown bool) (*query, error) {
+	outer.level.hasGroupingSets = slices.ContainsFunc(node.GroupClause, func(node *ast.Node) bool { return node.GetGroupingSet() != nil })
 	from, err := c.fromList(outer, node.FromClause)
 	if err != nil {
 		return nil, err
 	}
 	s := outer.seeing(from.namespace)
-	for _, window := range node.WindowClause {
-		s.level.windows = append(s.level.windows, window.GetWindowDef())
+	if err := s.level.defineWindows(node.WindowClause); err != nil {
+		return nil, err
 	}
 
-	if node.WhereClause != nil {
-		condition, err := c.condition(s.in("WHERE"), node.WhereClause)
+	for _, conjunct := range conjuncts(node.WhereClause) {
+		condition, err := c.condition(s.in("WHERE"), conjunct)
 		if err != nil {
 			return nil, err
 		}
@@ -55,13 +56,16 @@ func (c *compiler) selection(outer *scope, node *ast.SelectStmt, keepsUnknown bo
 	sel := &selection{node: node, scope: s.in("the select list"), tableAlias: from.alias}
 	sel.scope.clause.allowsWindows = true
 	sel.scope.clause.allowsSets = true
-	sel.rows = func() string { return " FROM " + from.sql() + s.level.groupedSet + where(s.level.conditions...) }
+	sel.rows = func() string {
+		conditions := s.level.placeGuards()
+		return " FROM " + from.sql() + s.level.groupedSet + where(conditions...)
+	}
 
 	sel.targets, err = c.targets(sel.scope, node.TargetList)
 	if err != nil {
 		return nil, err
 	}
-	isGrouped := c.isGrouped(node)
+	isGrouped := c.isGrouped(s, node)
 	if isGrouped {
 		if err := c.group(sel); err != nil {
 			return nil, err
@@ -70,9 +74,24 @@ func (c *compiler) selection(outer *scope, node *ast.SelectStmt, keepsUnknown bo
 
 	q, err := c.finish(outer, sel, keepsUnknown)
 	if err == nil && !isGrouped && isPlain(node, q.columns) {
-		q.plain = &plain{from, s.level.conditions}
+		q.plain = &plain{from, s.level}
 	}
 	return q, err
+}
+
+// conjuncts returns the parts that AND joins in a condition, which may be nil.
+func conjuncts(node *ast.Node) (parts []*ast.Node) {
+	switch {
+	case node == nil:
+		return nil
+	case node.GetBoolExpr().GetBoolop() != ast.BoolExprType_AND_EXPR:
+		return []*ast.Node{node}
+	}
+
+	for _, arg := range node.GetBoolExpr().Args {
+		parts = append(parts, conjuncts(arg)...)
+	}
+	return parts
 }
 
 // where returns "" for no conditions.

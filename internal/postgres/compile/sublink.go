@@ -10,7 +10,10 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/types"
 )
 
-var errOneColumn = syntaxError("subquery must return only one column")
+var (
+	errOneColumn   = syntaxError("subquery must return only one column")
+	errColumnCount = syntaxError("subquery has too many or too few columns")
+)
 
 // subLink compiles a subquery in an expression. If isCondition, the result may be false where it should be NULL.
 func (c *compiler) subLink(s *scope, node *ast.SubLink, isCondition bool) (builtin.Value, error) {
@@ -44,6 +47,25 @@ func (c *compiler) subLink(s *scope, node *ast.SubLink, isCondition bool) (built
 	return builtin.Value{SQL: sql, Type: t.Array()}, nil
 }
 
+// comparisonWithRow compares a row constructor with the only row of a query.
+func (c *compiler) comparisonWithRow(s *scope, operator string, row *ast.Node, node *ast.SubLink) (builtin.Value, error) {
+	subject, err := c.operand(s, row)
+	if err != nil {
+		return builtin.Value{}, err
+	}
+	q, err := c.subquery(s, node.Subselect)
+	if err != nil {
+		return builtin.Value{}, err
+	}
+	if len(q.columns) != len(subject.fields) {
+		return builtin.Value{}, errColumnCount
+	}
+
+	alias := c.newAlias()
+	test, err := c.compareRows(operator, subject.fields, q.values(alias))
+	return truth("SELECT %s FROM %s", test.SQL, q.as(alias)), err
+}
+
 // comparisonWithQuery compiles IN, ANY and ALL.
 func (c *compiler) comparisonWithQuery(s *scope, node *ast.SubLink, q *query, isCondition bool) (builtin.Value, error) {
 	subject, err := c.operand(s, node.Testexpr)
@@ -54,7 +76,7 @@ func (c *compiler) comparisonWithQuery(s *scope, node *ast.SubLink, q *query, is
 		subject.fields = []builtin.Value{subject.Value}
 	}
 	if len(q.columns) != len(subject.fields) {
-		return builtin.Value{}, syntaxError("subquery has too many or too few columns")
+		return builtin.Value{}, errColumnCount
 	}
 
 	operator := cmp.Or(builtinName(node.OperName), "=")
@@ -64,10 +86,7 @@ func (c *compiler) comparisonWithQuery(s *scope, node *ast.SubLink, q *query, is
 	}
 
 	alias := c.newAlias()
-	var row []builtin.Value
-	for _, column := range q.readAll(alias) {
-		row = append(row, column.value)
-	}
+	row := q.values(alias)
 	var test builtin.Value
 	if len(row) == 1 {
 		test, err = c.Call(operator, subject.fields[0], row[0])

@@ -1,6 +1,7 @@
 package compile
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -53,6 +54,17 @@ func (c *compiler) windowCall(s *scope, name string, node *ast.FuncCall) (builti
 		return builtin.Value{}, err
 	}
 	return c.aggregate(inner, name, node, builtin.Clauses{IsWindow: true, Over: over})
+}
+
+func (l *level) defineWindows(nodes []*ast.Node) error {
+	for _, node := range nodes {
+		window := node.GetWindowDef()
+		if slices.ContainsFunc(l.windows, func(other *ast.WindowDef) bool { return other.Name == window.Name }) {
+			return windowError("window %q is already defined", window.Name)
+		}
+		l.windows = append(l.windows, window)
+	}
+	return nil
 }
 
 // window returns the definition after OVER, with what it takes from the WINDOW clause.
@@ -135,7 +147,7 @@ func (c *compiler) frame(s *scope, window *ast.WindowDef, sorted []builtin.Value
 	for i, node := range []*ast.Node{window.StartOffset, window.EndOffset} {
 		var err error
 		if node != nil {
-			offsets[i], err = c.frameOffset(newScope(s.parent).in("a window's frame"), node, window.FrameOptions&frameRange != 0, sorted)
+			offsets[i], err = c.frameOffset(s.seeing(namespace{}).in("a window's frame"), node, window.FrameOptions&frameRange != 0, sorted)
 		}
 		if err != nil {
 			return "", err
@@ -192,7 +204,12 @@ func (c *compiler) frameOffset(s *scope, node *ast.Node, isRange bool, sorted []
 	}
 	v, err = c.Cast(v, t, builtin.Assignment)
 
+	offset := "$1"
+	if !isRange { // DuckDB's position of a row would overflow.
+		offset = fmt.Sprintf("least($1, %d)", maxCount)
+	}
+
 	const invalidOffset = "22013"
-	checked := builtin.Check("$1 IS NULL OR $1 < "+zero, invalidOffset, "a frame's offset must not be null or negative", "$1")
+	checked := builtin.Check("$1 IS NULL OR $1 < "+zero, invalidOffset, "a frame's offset must not be null or negative", offset)
 	return builtin.Expand(checked, v.SQL), err
 }

@@ -16,6 +16,22 @@ import (
 type commonTable struct {
 	name  string // in DuckDB's SQL
 	query *query
+
+	isRecurring bool // Its own recursive term is being compiled.
+	recursions  int  // counts its readings there
+}
+
+// noteReading refuses the recursions that PostgreSQL does, and that DuckDB gives a meaning of its own.
+func (t *commonTable) noteReading(p place) error {
+	if !t.isRecurring {
+		return nil
+	}
+
+	t.recursions++
+	if t.recursions > 1 || p.isPadded {
+		return sqlstate.New(sqlstate.InvalidRecursion, "a recursive reference must not appear more than once, or within an outer join")
+	}
+	return nil
 }
 
 func (s *scope) commonTable(name string) *commonTable {
@@ -36,7 +52,12 @@ func (c *compiler) with(s *scope, owner *ast.SelectStmt) (string, error) {
 
 	s.commonTables = map[string]*commonTable{}
 	var definitions []string
-	for _, item := range node.Ctes {
+	for i, item := range node.Ctes {
+		isRead := func(later *ast.Node) bool { return readings(item, later.GetCommonTableExpr().Ctename) > 0 }
+		if node.Recursive && slices.ContainsFunc(node.Ctes[i+1:], isRead) {
+			return "", c.at(builtin.Unsupported("a query in WITH RECURSIVE that reads a later one"), locationOf(item))
+		}
+
 		definition, err := c.commonTable(s, item.GetCommonTableExpr(), node.Recursive)
 		if err != nil {
 			return "", c.at(err, locationOf(item))
@@ -142,7 +163,9 @@ func (c *compiler) recursiveTable(s *scope, table *commonTable, node *ast.Common
 		return err
 	}
 	s.commonTables[node.Ctename] = table
+	table.isRecurring = true
 	next, err := c.query(s, union.Rarg, true)
+	table.isRecurring = false
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,60 @@
+-- an aggregate gets the elements of a function in FROM in their order
+SELECT id, array_agg(n) FROM trips, generate_series(1, riders) AS n WHERE n + id > 2 GROUP BY id ORDER BY id
+
+-- the elements of a JSON array keep their order through WITH
+WITH lines AS (SELECT id, item->>'sku' AS sku FROM visits CROSS JOIN LATERAL jsonb_array_elements(items) AS item)
+SELECT id, string_agg(sku, '>') FROM lines GROUP BY id ORDER BY id
+
+-- a left join with a function keeps the rows without elements
+SELECT id, tag, to_json(tag) FROM trips LEFT JOIN LATERAL unnest(tags) WITH ORDINALITY AS tag (word, place) ON true ORDER BY id
+
+-- a function reads the elements of another
+SELECT id, key, value FROM visits, jsonb_array_elements(items) AS item, jsonb_each_text(item) ORDER BY id
+
+-- a condition guards a function in FROM
+SELECT id, key FROM visits, jsonb_object_keys(context->'utm') AS key WHERE jsonb_typeof(context->'utm') = 'object' ORDER BY id
+
+-- a condition with a cast guards a function in FROM
+SELECT id, n FROM trips, generate_series(1, 6 / (riders - 1)) AS n WHERE 10 / riders < 10 AND n < 3 ORDER BY id
+
+-- a join guards a function in FROM
+SELECT v.id, key FROM visits AS v JOIN drivers AS d ON d.id = v.id AND d.rating > 4, jsonb_object_keys(context->'utm') AS key
+
+-- sorting leaves the elements of a set in their order
+SELECT id, generate_series(3, 1, -1) FROM trips ORDER BY id DESC LIMIT 7
+
+-- grouping sets over two columns with one expression
+SELECT a, b, count(*) FROM (SELECT id / riders AS a, id / riders AS b FROM trips) AS t GROUP BY GROUPING SETS (a, b) ORDER BY 1, 2, 3
+
+-- an aggregate of the outer query in a subquery
+SELECT city, (SELECT count(*) FROM trips AS other WHERE other.km > min(t.km)), (SELECT GROUPING(t.city))
+FROM trips AS t GROUP BY ROLLUP (city) HAVING EXISTS (SELECT FROM drivers WHERE id <= max(t.driver_id)) ORDER BY 1, 3
+
+-- a row is compared with that of a subquery
+SELECT id, (city, riders) = (SELECT city, riders FROM trips WHERE id = 2), (id, km) < (SELECT id, 3 FROM drivers WHERE id = t.id)
+FROM trips AS t ORDER BY id
+
+-- an array between two others
+SELECT id FROM trips WHERE tags > '{b}' AND tags <= '{t}' ORDER BY id
+
+-- a frame that begins beyond all rows
+SELECT id, sum(id) OVER (ORDER BY id ROWS BETWEEN 9223372036854775807 FOLLOWING AND 2 FOLLOWING) FROM trips ORDER BY id
+
+-- a frame's offset reads a query in WITH before a table of its name
+WITH drivers AS (SELECT 1) SELECT id, sum(id) OVER (ORDER BY id ROWS (SELECT count(*) FROM drivers) PRECEDING) FROM trips ORDER BY id
+
+-- a window is defined twice
+-- fails: 42P20
+SELECT rank() OVER w FROM trips WINDOW w AS (ORDER BY id), w AS (ORDER BY km)
+
+-- a recursive query reads itself twice
+-- fails: 42P19
+WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT a.n + b.n FROM r AS a, r AS b WHERE a.n < 9) SELECT n FROM r
+
+-- the alias of USING is that of a table
+-- fails: 42712
+SELECT 1 FROM trips JOIN drivers USING (id) AS trips
+
+-- ANY with an operator that is no test
+-- fails: 42809
+SELECT id + ANY ('{1,2}') FROM trips

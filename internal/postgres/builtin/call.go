@@ -37,10 +37,16 @@ func sqlOf(values []Value) []string {
 	return sql
 }
 
+// maxPatternBytes bounds the patterns and templates that the broker translates.
+const maxPatternBytes = 16 << 10
+
 // ConstantArg returns the text of an argument that must be a constant or a parameter. what names it in the error.
 func (c *Call) ConstantArg(i int, what string) (string, error) {
 	if c.Args[i].Constant == nil {
 		return "", Unsupported("%s with a %s that is not a constant", c.Function.Name, what)
+	}
+	if len(*c.Args[i].Constant) > maxPatternBytes {
+		return "", sqlstate.New(sqlstate.ProgramLimitExceeded, "the %s of %s is longer than %d KiB", what, c.Function.Name, maxPatternBytes>>10)
 	}
 	return *c.Args[i].Constant, nil
 }

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -144,4 +145,14 @@ func FuzzRegexps(f *testing.F) {
 			t.Errorf("%q has been accepted, but its first match in %q is not the longest", pattern, text)
 		}
 	})
+}
+
+func TestHugePatternsAreRefused(t *testing.T) {
+	env := &Env{}
+	for _, pattern := range []string{strings.Repeat("a", maxPatternBytes+1), strings.Repeat(`\w`, 1000)} {
+		constant, _ := env.Literal(pattern, types.Text)
+		if _, err := env.Call("~", Value{SQL: "c", Type: types.Text}, constant); err == nil {
+			t.Errorf("a pattern of %d bytes has been accepted", len(pattern))
+		}
+	}
 }

@@ -113,6 +113,9 @@ func errRegexp(reason string) error {
 	return sqlstate.New(sqlstate.InvalidRegularExpression, "invalid regular expression: %s", reason)
 }
 
+// maxSourceBytes bounds a translation, in which a class such as \w takes some kilobytes.
+const maxSourceBytes = 256 << 10
+
 func translateRegexp(pattern, flags string, isTest bool) (expression, error) {
 	r := regexpReader{pattern: pattern, rest: pattern, isTest: isTest}
 	if err := r.set(flags); err != nil {
@@ -130,6 +133,9 @@ func translateRegexp(pattern, flags string, isTest bool) (expression, error) {
 	var source strings.Builder
 	for r.skipComments(); r.rest != "" && r.err == nil; r.skipComments() {
 		source.WriteString(r.piece())
+		if source.Len() > maxSourceBytes {
+			r.fail(errRegexp("it is too complex"))
+		}
 	}
 	if r.err != nil {
 		return expression{}, r.err
@@ -202,7 +208,9 @@ func (r *regexpReader) piece() string {
 }
 
 func (r *regexpReader) constraint() (_ string, ok bool) {
-	before := r.pattern[:len(r.pattern)-len(r.rest)]
+	const lookBack = 200
+	read := len(r.pattern) - len(r.rest)
+	before := r.pattern[max(read-lookBack, 0):read]
 	switch {
 	case r.skip("(?:"):
 		return "(?:", true

@@ -227,18 +227,24 @@ func timeSeries(c *Call) (string, error) {
 		default:
 			series = fmt.Sprintf("CASE WHEN %s = 0 AND %s = 0 THEN %s ELSE %s END", step.months, step.days, plain(utc), c.calendarSeries(v...))
 		}
-		return Expand("CASE WHEN $1 IS NOT NULL AND $2 IS NOT NULL THEN $3 END", v[0], v[1], "("+checkStep(step.length(), series)+")")
+		return Expand("CASE WHEN $1 IS NOT NULL AND $2 IS NOT NULL AND $3 IS NOT NULL THEN $4 END",
+			v[0], v[1], v[2], "("+checkStep(step.length(), series)+")")
 	}, sqlOf(c.Args)...), nil
 }
 
-// calendarSeries has steps of days or months in a zone whose clocks change. DuckDB's own series is right but for a
-// time that the clocks repeat. So each element is computed from the one before it, and the series ends by those.
+// calendarSeries has steps of days or months in a zone whose clocks change. DuckDB's own series may take the other of
+// two times that the clocks repeat, so each element is computed again from the one before it. That mends the series
+// unless the step also has hours, which carry the difference on.
 func (c *Call) calendarSeries(v ...string) string {
 	step := partsOf(v[2])
-	next := Each(Expand("generate_series($1, $2 + to_microseconds(sign($4) * 7200000000), $3)", v[0], v[1], v[2], step.length()),
-		func(previous string) string { return c.shift(Value{SQL: previous, Type: types.Timestamptz}, step) })
-	return Expand("list_filter(list_prepend($1, $4), lambda moment: CASE WHEN $3 > 0 THEN moment <= $2 ELSE moment >= $2 END)",
-		v[0], v[1], step.length(), next)
+	rough := Expand("generate_series($1, $2 + to_microseconds(sign($4) * 7200000000), $3)", v[0], v[1], v[2], step.length())
+	return Let(func(r ...string) string {
+		next := Each(r[0], func(previous string) string { return c.shift(Value{SQL: previous, Type: types.Timestamptz}, step) })
+		checked := Expand(Check("$3 <> 0 AND $1[2:] <> $2[:-2]", sqlstate.FeatureNotSupported,
+			"korvet does not support this series across a change of the clocks", "$2"), r[0], next, step.micros)
+		return Expand("list_filter(list_prepend($1, $4), lambda moment: CASE WHEN $3 > 0 THEN moment <= $2 ELSE moment >= $2 END)",
+			v[0], v[1], step.length(), checked)
+	}, rough)
 }
 
 // overlaps follows the standard: a period without one end begins at the other, and may end at any later time.

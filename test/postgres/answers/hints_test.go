@@ -74,7 +74,7 @@ func (s source) hintFor(f *builtin.Function, i int, t types.Type) hint {
 	case is("generate_series") && t.Is(types.Interval):
 		return values("1 day|-1 day|12 hours|1 month|1 day 1 hour|1 week|0")
 	case is("generate_series") && t.Category == 'D':
-		return values(s.oneOf("2026-03-27 02:30|2026-03-31|2026-01-31") + "|2026-03-30 02:30|2026-10-23 02:30|2026-10-27 02:30|2026-11-03 01:30")
+		return values(s.oneOf("2026-03-27 02:30|2026-03-31|2026-01-31") + "|2026-03-30 02:30|2026-10-24 02:30|2026-10-27 02:30|2026-11-03 01:30")
 	case is("generate_series") && t.Is(types.Numeric):
 		return values("0|1|-1|2.5|0.25|10")
 	case is("make_date make_timestamp make_timestamptz") && i == 0:

@@ -47,7 +47,7 @@ func arrayFunctions() []Entry {
 		{"nullable array_to_string(anyarray, text, text) text", arrayToString},
 		{"nullable array_fill(anyelement, int4[]) anyarray", SQL(Check("len($2) > 1", sqlstate.FeatureNotSupported, ErrDimensions.Message,
 			Check("$2 IS NULL OR len($2) = 1 AND ($2[1] BETWEEN 0 AND 134217727) IS NOT TRUE", sqlstate.ProgramLimitExceeded,
-				"the size of the array is null, negative or too large", "list_transform(range(coalesce($2[1], 0)), lambda place: $1)")))},
+				"the size of the array is null, negative or too large", "list_resize([$1], coalesce($2[1], 0), $1)")))},
 		{"trim_array(anyarray, int4) anyarray", strictly(Check("$2 < 0 OR $2 > len($1)", sqlstate.DataException,
 			"the number of elements to trim must be between 0 and the array's length", "list_slice($1, 1, len($1) - $2)"))},
 

@@ -183,7 +183,7 @@ func shortestDigits(float Value) string {
 			AS %[4]s) = abs($1)`, digits, step, fraction, float.Type.DuckDB())
 	}
 	isInside := reads("0", "00000000000000000000001") + " AND " + reads("-1", "99999999999999999999999")
-	texts := `list_transform(range(17), lambda n: printf('%.' || n || 'e', abs(CAST($1 AS DOUBLE))))`
+	texts := `list_transform(list_resize([$1], 17, $1), lambda same, n: printf('%.' || (n - 1) || 'e', abs(CAST(same AS DOUBLE))))`
 	return Expand(fmt.Sprintf(`CASE WHEN abs($1) >= %d AND isfinite($1) THEN list_filter(%s, lambda text: %s)[1] ELSE CAST($1 AS VARCHAR) END`,
 		limit, texts, isInside), float.SQL)
 }

@@ -123,7 +123,9 @@ func untyped(text string, prefersNumber bool) string {
 
 // leaf returns a constant or a column.
 func (g *generator) leaf(t types.Type, h hint) expression {
-	if other := pick(g.source, g.scalars); g.isLoose && h.text == nil && other.Category == t.Category && !other.Is(types.Name, types.OID) {
+	other := pick(g.source, g.scalars)
+	isConvertible := other.Category == t.Category && !other.Is(types.Name, types.OID) && !t.Is(types.OID)
+	if g.isLoose && h.text == nil && isConvertible {
 		t = other
 	}
 

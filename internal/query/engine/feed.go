@@ -43,7 +43,7 @@ func (f *feed) fetch(x *execution, columns []result.Column) error {
 		return f.fetchPlan(x)
 	}
 
-	query := "FROM " + x.statement.source()
+	query := "FROM " + x.statement.source() + withoutBatches(len(columns))
 	return x.session.copyOutput(csvStatement(query), writerFunc(func(part []byte) error { return f.add(x, part) }))
 }
 

@@ -51,14 +51,17 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 	relations := c.server.catalog.Read(ctx, about, env, catalog.Statement{Tree: parsed.Tree, Parameters: parameters, Use: use})
 	compiled, err := parsed.Compile(env, relations, parameters)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, relations.Explain(err)
 	}
 
 	for i, t := range compiled.Parameters {
 		p.statement.parameterOIDs[i] = t.OID
 	}
 	columns, err := columnsOf(compiled.Columns)
-	return &engine.Translation{SQL: compiled.SQL, TimeZone: env.Zone.String(), Variables: env.Variables, Tables: relations.Tables}, columns, err
+	return &engine.Translation{
+		SQL: compiled.SQL, TimeZone: env.Zone.String(), Variables: env.Variables, Tables: relations.Tables,
+		Cell: func(i int, value string) string { return columns[i].typ.Cell(value) },
+	}, columns, err
 }
 
 func (p *portal) compilerParameters() ([]compile.Parameter, error) {

@@ -14,20 +14,16 @@ func Stored(cell string, t types.Type) Value {
 	return Value{SQL: cell, Type: t}
 }
 
-// Cell returns SQL for the form of a result's value that AppendText and AppendBinary of its type take.
-func (e *Env) Cell(v Value) (sql string, err error) {
+// Output returns a result's value in the form that its type's Cell takes.
+func (e *Env) Output(v Value) (Value, error) {
 	switch {
-	case v.Type.Element != nil:
-		cells := Each(v.SQL, func(element string) (cell string) {
-			cell, err = e.Cell(Value{SQL: element, Type: *v.Type.Element})
-			return "CAST(" + cell + " AS VARCHAR)"
-		})
-		return "to_json(" + cells + ")", err
+	case v.Type.Element != nil && (v.Type.Element.IsPrinted() || v.Type.Element.IsReference()):
+		return e.mapElements(v, e.Output)
 	case v.Type.IsReference():
-		return e.referenceCell(v)
+		sql, err := e.referenceCell(v)
+		return Value{SQL: sql, Type: types.Text}, err
 	case v.Type.IsPrinted():
-		v, err = e.Print(v)
-		return v.SQL, err
+		return e.Print(v)
 	}
-	return Expand(v.Type.CellTemplate(), v.SQL), nil
+	return v, nil
 }

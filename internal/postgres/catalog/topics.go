@@ -94,6 +94,26 @@ func (r *Reading) load(name string, isLive bool) (*engine.Table, error) {
 	return table, err
 }
 
+// Explain adds to the error about a missing column the cure for a table that has reached its limits.
+func (r *Reading) Explain(err error) error {
+	failed, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok || failed.Code != sqlstate.UndefinedColumn {
+		return err
+	}
+
+	reason, _ := notices.Explain(typedcolumns.NoColumn)
+	for _, table := range r.Tables {
+		var warnings []notices.Notice
+		_ = json.Unmarshal([]byte(table.Stored.Properties[notices.Property]), &warnings) // Most tables lack the property.
+		for _, warning := range warnings {
+			if warning.Reason == reason {
+				return failed.WithHint("In the table " + table.Name + ", " + warning.Message + ": " + warning.Fix + ".")
+			}
+		}
+	}
+	return err
+}
+
 // primitives has the types for Iceberg's without parameters.
 var primitives = map[string]types.Type{
 	"boolean": types.Bool, "int": types.Int4, "long": types.Int8, "float": types.Float4, "double": types.Float8,

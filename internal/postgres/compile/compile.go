@@ -58,7 +58,7 @@ type Parameter struct {
 
 // Query is a compiled query.
 type Query struct {
-	SQL        string // gives each column as the cell that its type's codec takes
+	SQL        string // gives each column as its type's Cell takes it
 	Columns    []types.Field
 	Parameters []types.Type
 }
@@ -162,16 +162,16 @@ func (c *compiler) statement(node *ast.Node) (*Query, error) {
 
 	alias := c.newAlias()
 	compiled := &Query{}
-	var cells []string
+	var outputs []string
 	for i, column := range q.columns {
-		cell, err := c.Cell(q.read(alias, i))
+		output, err := c.Output(q.read(alias, i))
 		if err != nil {
 			return nil, err
 		}
-		cells = append(cells, cell)
+		outputs = append(outputs, output.SQL)
 		compiled.Columns = append(compiled.Columns, types.Field{Name: column.name, Type: column.value.Type})
 	}
-	compiled.SQL = selectList(cells) + " FROM " + q.as(alias)
+	compiled.SQL = selectList(outputs) + " FROM " + q.as(alias)
 	return compiled, nil
 }
 

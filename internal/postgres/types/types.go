@@ -4,6 +4,7 @@ package types
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
 )
@@ -128,8 +129,13 @@ func ByName(name string) (_ Type, ok bool) {
 	return scalars[i], true
 }
 
-// CellTemplate returns the SQL that gives the value $1 the form that AppendText and AppendBinary take.
-func (t Type) CellTemplate() string { return cmp.Or(t.codec.expression, "$1") }
+// Cell returns the SQL that gives a value the form that AppendText and AppendBinary take.
+func (t Type) Cell(value string) string {
+	if t.Element != nil {
+		return "to_json(list_transform(" + value + ", lambda element: CAST(" + t.Element.Cell("element") + " AS VARCHAR)))"
+	}
+	return strings.ReplaceAll(cmp.Or(t.codec.expression, "$1"), "$1", value)
+}
 
 // IsPrinted reports whether a cell is the text of the type's output function, and has no binary form.
 func (t Type) IsPrinted() bool { return t.codec == &printedCodec }

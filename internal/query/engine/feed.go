@@ -43,7 +43,14 @@ func (f *feed) fetch(x *execution, columns []result.Column) error {
 		return f.fetchPlan(x)
 	}
 
-	query := "FROM " + x.statement.source() + withoutBatches(len(columns))
+	cells := make([]string, len(columns))
+	for i := range cells {
+		cells[i] = fmt.Sprintf("#%d", i+1)
+		if t := x.job.Translation; t != nil {
+			cells[i] = t.Cell(i, cells[i])
+		}
+	}
+	query := "SELECT " + strings.Join(cells, ", ") + " FROM " + x.statement.source() + withoutBatches(len(cells))
 	return x.session.copyOutput(csvStatement(query), writerFunc(func(part []byte) error { return f.add(x, part) }))
 }
 

@@ -27,6 +27,10 @@ type Translation struct {
 	TimeZone  string            // a name from the IANA's list
 	Variables map[string]string // texts that SQL reads with Variable
 
+	// Cell returns an expression for the text of a result's value, given its column's index and an expression for it. It is
+	// applied outside the guards, for which a query then merely lists its columns. So it must not have a user's text.
+	Cell func(column int, value string) string
+
 	// Tables are those that SQL was written for. If one has other columns by now, the query fails with ErrTableChanged.
 	Tables []*Table
 }

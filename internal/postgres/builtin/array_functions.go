@@ -51,9 +51,9 @@ func arrayFunctions() []Entry {
 		{"trim_array(anyarray, int4) anyarray", strictly(Check("$2 < 0 OR $2 > len($1)", sqlstate.DataException,
 			"the number of elements to trim must be between 0 and the array's length", "list_slice($1, 1, len($1) - $2)"))},
 
-		{"width_bucket(anyelement, anyarray) int4", onKeys(Check("list_count($2) < len($2) OR list_sort($2) <> $2",
+		{"width_bucket(anyelement, anyarray) int4", swapped(onKeys(Check("list_count($1) < len($1) OR list_sort($1) <> $1",
 			sqlstate.InvalidParameterValue, "the thresholds must be sorted, and not null",
-			"CASE WHEN $1 IS NOT NULL THEN CAST(len(list_filter($2, lambda threshold: threshold <= $1)) AS INTEGER) END"))},
+			"CASE WHEN $2 IS NOT NULL THEN CAST(len(list_filter($1, lambda threshold: threshold <= $2)) AS INTEGER) END")))},
 
 		{"set unnest(anyarray) anyelement", SQL("$1")},
 		{"set generate_subscripts(anyarray, int4) int4", SQL(indexes)},

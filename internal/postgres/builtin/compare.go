@@ -60,14 +60,13 @@ func (e *Env) CommonKeys(values ...Value) ([]string, error) {
 		return nil, err
 	}
 
-	// DuckDB widens decimals without a loss, or fails.
 	if common.Is(types.Numeric) {
 		numbers := make([]Value, len(values))
 		for i, v := range values {
 			numbers[i], _ = e.Cast(v.magnitude(), types.Numeric, Implicit) // Unify has done the same.
 		}
 		if !slices.ContainsFunc(numbers, func(v Value) bool { return !v.Type.Decimal.IsFixed }) {
-			return sqlOf(numbers), nil
+			return atOneScale(numbers), nil
 		}
 	}
 
@@ -76,6 +75,24 @@ func (e *Env) CommonKeys(values ...Value) ([]string, error) {
 		keys[i], err = Key(unified[i])
 	}
 	return keys, err
+}
+
+// atOneScale returns fixed numerics that DuckDB compares without a loss, or fails to. It widens them by itself, but in a
+// comparison with a subquery it rounds them if all their digits together are too many.
+func atOneScale(numbers []Value) []string {
+	var whole, scale int
+	for _, v := range numbers {
+		whole = max(whole, v.Type.Decimal.Precision-v.Type.Decimal.Scale)
+		scale = max(scale, v.Type.Decimal.Scale)
+	}
+
+	keys := sqlOf(numbers)
+	if whole+scale > types.MaxDigits {
+		for i, key := range keys {
+			keys[i] = "CAST(" + key + " AS " + types.Fixed(types.MaxDigits, scale).DuckDB() + ")"
+		}
+	}
+	return keys
 }
 
 // HasKey reports whether DuckDB's comparison of a type's values differs from PostgreSQL's, so that Key must stand in.

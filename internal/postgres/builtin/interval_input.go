@@ -185,8 +185,11 @@ func (r *spanReader) readFields(text string, modifier int32) {
 		r.isMalformed = r.isMalformed || (isJoined && (!slices.Contains([]string{"y", "d", "h", "m", "s"}, match[9]) || rest[0] < '0'))
 	}
 
-	// A bare number is the modifier's last field at the end, and days before hours.
-	bareUnit := lastField(modifier)
+	// A bare number is the modifier's last field at the very end, and days before hours.
+	var bareUnit string
+	if !isAgo {
+		bareUnit = lastField(modifier)
+	}
 	for _, field := range slices.Backward(fields) {
 		unit := cmp.Or(unitOf(field[9]), bareUnit)
 		switch {

@@ -31,8 +31,9 @@ type expression struct {
 	sql       string
 	t         types.Type
 	columns   []inputColumn
-	parts     []expression // the operands that are computed
-	isRounded bool         // Only 15 digits must be right.
+	parts     []expression // the operands that may fail
+	mayFail   bool
+	isRounded bool // Only 15 digits must be right.
 }
 
 type inputColumn struct {
@@ -42,17 +43,16 @@ type inputColumn struct {
 
 // combine puts expressions into a layout of fmt.
 func combine(t types.Type, layout string, parts ...expression) expression {
-	e := expression{t: t}
+	e := expression{t: t, mayFail: true}
 	var operands []any
 	for _, part := range parts {
 		operands = append(operands, part.sql)
 		e.columns = append(e.columns, part.columns...)
-		if part.parts != nil {
+		if part.mayFail {
 			e.parts = append(e.parts, part)
 		}
 	}
 	e.sql = fmt.Sprintf(layout, operands...)
-	e.parts = append([]expression{}, e.parts...)
 	return e
 }
 
@@ -76,7 +76,8 @@ func newGenerator(s source) *generator {
 		}
 	}
 	for _, f := range builtin.Functions() {
-		if f.Kind == builtin.Scalar && !isRounded(f) && !isVolatile(f) && f.Result.Category != 'P' {
+		hasOtherCollation := f.Name == "convert_from" // Its result has that of its name.
+		if f.Kind == builtin.Scalar && !isRounded(f) && !isVolatile(f) && f.Result.Category != 'P' && !hasOtherCollation {
 			g.producers[f.Result.OID] = append(g.producers[f.Result.OID], f)
 		}
 	}
@@ -147,7 +148,7 @@ func (g *generator) leaf(t types.Type, h hint) expression {
 		return expression{sql: untyped(h.text(), t.Category == 'N' && !g.onceIn(4)), t: t}
 	}
 	if (h.isConstant && !g.onceIn(30)) || (!g.onlyTable && g.onceIn(3)) {
-		return expression{sql: cell(), t: t}
+		return expression{sql: cell(), t: t, mayFail: name != typeSQL(t)}
 	}
 	g.columns++
 	column := inputColumn{name: fmt.Sprint("column", g.columns)}

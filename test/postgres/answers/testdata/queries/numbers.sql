@@ -67,3 +67,6 @@ SELECT corr(km, 1), regr_slope(km, 1), regr_intercept(km, 1), regr_r2(km, 1) FRO
 
 -- a column as the scale
 SELECT round(km::numeric, riders)::float, trunc(fare, t.riders)::float FROM trips t ORDER BY id
+
+-- a wide sum is compared with a subquery's fractions without rounding them
+SELECT sum(id) IN (SELECT 20.6 FROM trips), sum(id) > ALL (SELECT 20.6 FROM trips), sum(id) BETWEEN 20.6 AND 21.4 FROM trips

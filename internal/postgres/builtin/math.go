@@ -104,6 +104,10 @@ func numericSeries(c *Call) (string, error) {
 	}, sqlOf(args[:3])...), nil
 }
 
+func checkRealPower(isComplex, body string) string {
+	return Check(isComplex, sqlstate.InvalidPower, "a negative number raised to a non-integer power yields a complex result", body)
+}
+
 func checkOverflow(condition, body string) string {
 	return Check(condition, sqlstate.NumericValueOutOfRange, "value out of range: overflow", body)
 }
@@ -144,7 +148,7 @@ func floats() (entries []Entry) {
 	}
 	root := SQL(Check("$1 < 0", sqlstate.InvalidPower, "cannot take square root of a negative number", "sqrt($1)"))
 	power := SQL(Check("$1 = 0 AND $2 < 0", sqlstate.InvalidPower, "zero raised to a negative power is undefined",
-		Check("$1 < 0 AND floor($2) <> $2", sqlstate.InvalidPower, "a negative number raised to a non-integer power yields a complex result",
+		checkRealPower("$1 < 0 AND floor($2) <> $2",
 			checkOverflow("isinf(pow($1, $2)) AND isfinite($1) AND isfinite($2)",
 				checkUnderflow("pow($1, $2) = 0 AND $1 <> 0 AND isfinite($1) AND isfinite($2)", "pow($1, $2)")))))
 

@@ -236,7 +236,7 @@ var corrections = map[string]string{
 	"exp":   "$1 * (1 + $3)",
 	"ln":    "$1 + $3 / $2",
 	"log":   "$1 + $3 / $2 / ln(10e0)",
-	"power": "CASE WHEN $2 = 0 THEN $1 ELSE $1 * exp($4 * $3 / $2 + ln(abs($2)) * $5) END",
+	"power": checkRealPower("$2 < 0 AND $5 <> 0", "CASE WHEN $2 = 0 THEN $1 ELSE $1 * exp($4 * $3 / $2 + ln(abs($2)) * $5) END"),
 }
 
 // lostDigits is the difference between a number and the double that is nearest to it, or 0 for a very large or small one.

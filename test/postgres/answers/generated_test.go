@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/korvet-io/korvet/internal/postgres/types"
 	"github.com/korvet-io/korvet/test/harness"
 	"github.com/korvet-io/korvet/test/harness/postgres"
 )
@@ -31,7 +32,8 @@ const (
 )
 
 // TestGeneratedQueriesHaveNoSilentDifference runs the number of trials in KORVET_TEST_TRIALS, from the seed in
-// KORVET_TEST_SEED. If KORVET_TEST_ENTRIES is set, it tries only the entries that this regular expression matches.
+// KORVET_TEST_SEED. If KORVET_TEST_ENTRIES is set, it tries only the entries that this regular expression matches,
+// of which "query" and "formula" are two.
 func TestGeneratedQueriesHaveNoSilentDifference(t *testing.T) {
 	count := numberFrom(t, "KORVET_TEST_TRIALS", 3000)
 	g := newGenerator(source{rand.New(rand.NewPCG(uint64(numberFrom(t, "KORVET_TEST_SEED", 1)), 0))})
@@ -47,7 +49,7 @@ func TestGeneratedQueriesHaveNoSilentDifference(t *testing.T) {
 		var trials []trial
 		for i := made; i < min(made+trialsPerZone, count); i++ {
 			switch {
-			case chosen.MatchString("query") && g.onceIn(14):
+			case chosen.MatchString("query") && (len(entries) == 0 || g.onceIn(14)):
 				trials = append(trials, g.query())
 			case len(entries) == 0 || (chosen.MatchString("formula") && g.onceIn(40)):
 				trials = append(trials, trial{expression: g.formula(1 + g.IntN(2)), shape: eachRow})
@@ -240,24 +242,28 @@ func (j *judge) decide(a asked, ours reply) {
 
 func (a asked) agrees(ours reply) bool {
 	return slices.EqualFunc(ours.columns, a.theirs.columns, func(our, their []string) bool {
-		return slices.EqualFunc(our, their, func(x, y string) bool { return x == y || (a.isRounded && areClose(x, y, a.t.Size)) })
+		return slices.EqualFunc(our, their, func(x, y string) bool { return x == y || (a.isRounded && a.areClose(x, y)) })
 	})
 }
 
-// areClose reports whether two cells are numbers that differ only from their 15th digit on, or the 6th of a real.
-func areClose(x, y string, size int16) bool {
+// areClose reports whether two cells are numbers that differ only from their 15th digit on. A statistic of floats loses
+// some more where its terms cancel out, and a real has only 6.
+func (tr trial) areClose(x, y string) bool {
 	a, isNumber := new(big.Rat).SetString(strings.Trim(x, `"`))
 	b, isOtherNumber := new(big.Rat).SetString(strings.Trim(y, `"`))
-	if !isNumber || !isOtherNumber || b.Sign() == 0 {
+	if !isNumber || !isOtherNumber {
 		return false
 	}
 
-	ratio, _ := a.Quo(a.Sub(a, b), b).Float64()
-	tolerance := 1e-14
-	if size == 4 {
-		tolerance = 1e-6
+	tolerance := big.NewRat(1, 1e14)
+	size := new(big.Rat).Abs(b)
+	switch {
+	case tr.t.Is(types.Float4):
+		tolerance = big.NewRat(1, 1e6)
+	case tr.t.Is(types.Float8) && strings.HasPrefix(tr.entry, "aggregate"):
+		size.Add(size, big.NewRat(100, 1)) // the largest term
 	}
-	return max(ratio, -ratio) <= tolerance
+	return a.Abs(a.Sub(a, b)).Cmp(size.Mul(size, tolerance)) <= 0
 }
 
 func (j *judge) report() {

@@ -205,11 +205,15 @@ func (g *generator) condition(depth int) expression {
 		return combine(types.Bool, g.oneOf("(%s IS DISTINCT FROM %s)|(%s IS NULL OR %s IS NOT NULL)"), a, b)
 	}
 
-	// The operands have different types where PostgreSQL has a cast between them.
-	if other := g.comparable(); other.Category == t.Category && builtin.CanCast(other, t, builtin.Implicit) {
-		b = g.operand(other, depth)
-	}
-	return combine(types.Bool, "(%s "+g.oneOf("=|<>|<|>=")+" %s)", a, b)
+	return combine(types.Bool, "(%s "+g.oneOf("=|<>|<|>=")+" %s)", a, g.operand(g.relative(t), depth))
+}
+
+// relative returns a type that PostgreSQL converts to another by itself, which may be the same.
+func (g *generator) relative(t types.Type) types.Type {
+	return pick(g.source, slices.DeleteFunc(slices.Clone(g.scalars), func(other types.Type) bool {
+		isNear := other.Category == t.Category && builtin.CanCast(other, t, builtin.Implicit) && !t.Is(types.OID) && !other.Is(types.Name)
+		return !isNear && !other.Is(t)
+	}))
 }
 
 func (g *generator) cast(from, to types.Type, depth int) expression {
@@ -387,7 +391,7 @@ func (g *generator) targets() map[string]func(depth int) trial {
 	return makers
 }
 
-// queries have @list for a value of any type with an order, @other for another of the same type, and @if for a condition.
+// queries have @list for a value of any type with an order, @other for another of a related type, and @if for a condition.
 // They return such a value only where PostgreSQL cannot choose among equal ones.
 var queries = []string{
 	"SELECT n, @list FROM @table WHERE @if ORDER BY n",
@@ -415,7 +419,9 @@ var queries = []string{
 func (g *generator) query() trial {
 	g.hasTwins, g.onlyTable = true, true
 	t := g.comparable()
-	value, other, condition := g.operand(t, g.IntN(2)), g.operand(t, g.IntN(2)), g.condition(0)
+	value := g.operand(t, g.IntN(2))
+	other := g.operand(g.relative(t), g.IntN(2))
+	condition := g.condition(0)
 
 	e := combine(t, "%[1]s", value, other, condition)
 	return trial{expression: e, shape: strings.NewReplacer("@other", other.sql, "@if", condition.sql).Replace(pick(g.source, queries))}

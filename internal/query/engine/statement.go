@@ -23,19 +23,18 @@ type statement struct {
 }
 
 func newStatement(q Query) (*statement, error) {
-	s := &statement{text: q.Text, edited: sqltext.Edited{Text: q.Text}, variables: map[string]string{}}
-	if q.Translation != nil {
-		s.text = ""
-		s.edited.Text = q.Translation.SQL
-	}
-	s.script = sqltext.Read(s.edited.Text)
-
+	s := &statement{variables: map[string]string{}}
+	source := q.Text
 	var edits []sqltext.Edit
 	if q.Translation != nil {
+		source = q.Translation.SQL
+		s.script = sqltext.Read(source)
 		for name, text := range q.Translation.Variables {
 			s.variables[name] = sqltext.Data(text)
 		}
 	} else {
+		s.text = source
+		s.script = sqltext.Read(source)
 		var err error
 		edits, err = s.bind(q.Parameters)
 		if err != nil {
@@ -51,7 +50,7 @@ func newStatement(q Query) (*statement, error) {
 		}
 	}
 
-	s.edited = s.edited.Apply(edits)
+	s.edited = sqltext.Apply(source, edits)
 	s.sql = s.edited.Text
 	return s, nil
 }

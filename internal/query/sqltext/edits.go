@@ -14,16 +14,13 @@ type Edit struct {
 
 // Edited is a text that remembers its edits, so that an error can be shown in the text that its author wrote.
 type Edited struct {
-	Text   string
-	rounds [][]Edit
+	Text  string
+	edits []Edit
 }
 
-// Apply returns the text with edits, which refer to its present form. Insertions at one place keep their order, and
-// precede a replacement that starts there. An edit that starts inside another one is left out.
-func (e Edited) Apply(edits []Edit) Edited {
-	if len(edits) == 0 {
-		return e
-	}
+// Apply returns a source with edits. Insertions at one place keep their order, and precede a replacement that starts there.
+// An edit that starts inside another one is left out.
+func Apply(source string, edits []Edit) Edited {
 	sorted := slices.SortedStableFunc(slices.Values(edits), func(a, b Edit) int {
 		return cmp.Or(cmp.Compare(a.Start, b.Start), cmp.Compare(a.End, b.End))
 	})
@@ -35,28 +32,21 @@ func (e Edited) Apply(edits []Edit) Edited {
 		if edit.Start < copied {
 			continue
 		}
-		text.WriteString(e.Text[copied:edit.Start])
+		text.WriteString(source[copied:edit.Start])
 		text.WriteString(edit.Replacement)
 		copied = edit.End
 		applied = append(applied, edit)
 	}
 
-	text.WriteString(e.Text[copied:])
-	return Edited{text.String(), append(slices.Clip(e.rounds), applied)}
+	text.WriteString(source[copied:])
+	return Edited{text.String(), applied}
 }
 
-// Origin returns where an offset of Text was before all edits. An offset in a replacement gives the start of what was
+// Origin returns where an offset of Text was before the edits. An offset in a replacement gives the start of what was
 // replaced.
 func (e Edited) Origin(offset int) int {
-	for _, edits := range slices.Backward(e.rounds) {
-		offset = undo(edits, offset)
-	}
-	return offset
-}
-
-func undo(edits []Edit, offset int) int {
 	// Each step undoes one edit, so that offset is right for the text up to the next one.
-	for _, edit := range edits {
+	for _, edit := range e.edits {
 		if offset < edit.Start+len(edit.Replacement) {
 			return min(offset, edit.Start)
 		}

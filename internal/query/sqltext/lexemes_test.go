@@ -29,7 +29,7 @@ func FuzzEditsOfLexemes(f *testing.F) {
 			edits = append(edits, Edit{l.Start, l.End, "\x00\x00"})
 		}
 
-		edited := Edited{Text: text}.Apply(edits)
+		edited := Apply(text, edits)
 		growth := 0
 		for _, l := range all {
 			if text[l.Start:l.End] != l.Text || edited.Origin(l.Start+growth+1) != l.Start {

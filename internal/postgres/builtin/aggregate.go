@@ -23,6 +23,9 @@ type Clauses struct {
 	Filter     string // a condition, or ""
 	Over       string // what stands in the parentheses after OVER, if IsWindow
 	IsWindow   bool
+
+	// Position returns the number by which the rows are in order without OrderBy. It is nil if they have no order.
+	Position func() string
 }
 
 // aggregateMark stands in the SQL of every aggregate, so that Expand can tell that it has one.
@@ -36,6 +39,10 @@ func (c *Call) Aggregate(name string, templates ...string) string {
 		args[i] = c.Expand(template)
 	}
 	if !c.Clauses.IsDistinct {
+		collects := name == "list" || name == "string_agg"
+		if collects && c.Clauses.OrderBy == "" && c.Clauses.Position != nil {
+			c.Clauses.OrderBy = c.Clauses.Position()
+		}
 		return c.Clauses.call(name, args...)
 	}
 

@@ -97,7 +97,7 @@ func (c *compiler) setCall(s *scope, set builtin.Value) (builtin.Value, error) {
 
 func (c *compiler) aggregateCall(s *scope, name string, node *ast.FuncCall) (builtin.Value, error) {
 	own, outer := s.reads()
-	v, err := c.aggregate(s.in("the arguments of an aggregate"), name, node, builtin.Clauses{})
+	v, err := c.aggregate(s.in("the arguments of an aggregate"), name, node, builtin.Clauses{Position: s.level.position})
 	ownAfter, outerAfter := s.reads()
 	switch {
 	case err != nil:

@@ -20,6 +20,8 @@ type fromItem struct {
 	sql func() string
 	// alias is that of a table, and "" for any other item.
 	alias string
+	// position returns the column that numbers the rows of a sorted subquery. It is nil for any other item.
+	position func() string
 }
 
 // place is where an item stands in FROM.
@@ -114,7 +116,9 @@ func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 		if item, err := common.query.merge(p, &source{name: node.Relname}, node.Alias); item != nil {
 			return item, err
 		}
-		return newItem(p, common.name, alias, &source{name: node.Relname, columns: common.query.readAll(alias)}, node.Alias)
+		item, err := newItem(p, common.reading, alias, &source{name: node.Relname, columns: common.query.readAll(alias)}, node.Alias)
+		item.position = common.position(alias)
+		return item, err
 	}
 
 	relation, err := c.catalog.Relation(node.Catalogname, node.Schemaname, node.Relname)
@@ -142,12 +146,9 @@ func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 			table.columns = append(table.columns, &column{stored.Name, value})
 		}
 	}
-	item, err := newItem(p, relation.SQL, alias, table, node.Alias)
-	if err != nil {
-		return nil, err
-	}
+	item, err := newItem(p, fixed(relation.SQL), alias, table, node.Alias)
 	item.alias = alias
-	return item, nil
+	return item, err
 }
 
 // sample keeps each row by chance, also for the method SYSTEM, which in PostgreSQL keeps whole pages.
@@ -202,14 +203,17 @@ func (c *compiler) derivedTable(p place, q *query, named *source, given *ast.Ali
 
 	alias := c.newAlias()
 	named.columns = q.readAll(alias)
-	return newItem(p, "("+q.sql+")", alias, named, given)
+	b := &body{query: q}
+	item, err := newItem(p, func() string { return "(" + b.sql() + ")" }, alias, named, given)
+	item.position = b.position(alias)
+	return item, err
 }
 
-// newItem returns the item for a table's SQL. The source's columns read it under the alias.
-func newItem(p place, sql, alias string, s *source, given *ast.Alias) (*fromItem, error) {
-	if err := s.rename(given); err != nil {
-		return nil, err
-	}
+func fixed(sql string) func() string { return func() string { return sql } }
+
+// newItem returns the item for a table's SQL. The source's columns read it under the alias. The item is never nil.
+func newItem(p place, sql func() string, alias string, s *source, given *ast.Alias) (*fromItem, error) {
+	err := s.rename(given)
 
 	host := &expandable{alias: alias}
 	if p.isPadded {
@@ -220,10 +224,10 @@ func newItem(p place, sql, alias string, s *source, given *ast.Alias) (*fromItem
 
 	return &fromItem{namespace: s.namespace(), sql: func() string {
 		if s.isMarked {
-			return fmt.Sprintf(`(SELECT *, true AS "#row" FROM %s) AS %s`, sql, alias)
+			return fmt.Sprintf(`(SELECT *, true AS "#row" FROM %s) AS %s`, sql(), alias)
 		}
-		return host.expand(sql + " AS " + alias)
-	}}, nil
+		return host.expand(sql() + " AS " + alias)
+	}}, err
 }
 
 // rename applies the alias that the query gives a source, which may be nil.

@@ -36,7 +36,7 @@ func (c *compiler) functionTable(p place, node *ast.RangeFunction) (*fromItem, e
 	host := p.hostOf(sets)
 	if host == nil {
 		table := functionSource(node, sets, func(i int) string { return alias + "." + columnAlias(i) })
-		return newItem(p, c.unnest(sets, node.Ordinality), alias, table, node.Alias)
+		return newItem(p, fixed(c.unnest(sets, node.Ordinality)), alias, table, node.Alias)
 	}
 
 	e := expansion{name: alias, sets: sets, isNumbered: node.Ordinality || p.keepsEmpty, keepsEmpty: p.keepsEmpty}

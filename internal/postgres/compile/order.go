@@ -64,14 +64,22 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 	q := &query{columns: inner.columns[:o.outputs]}
 	if o.sortsFirst(sel, inner) {
 		order, err := o.orderBy(func(i int) builtin.Value { return inner.columns[i].value })
-		q.sql = fmt.Sprintf("%s FROM (SELECT *%s ORDER BY %s%s) AS %s",
-			selectList(expressions[:o.outputs]), sel.from, order, o.limits(), sel.tableAlias)
+		from := fmt.Sprintf(" FROM (SELECT *%s ORDER BY %s%s) AS %s", sel.from, order, o.limits(), sel.tableAlias)
+		q.sql = selectList(expressions[:o.outputs]) + from
+		q.numbered = fixed(numbering(expressions[:o.outputs], order, from))
 		return q, err
 	}
 
 	inner.sql = selectList(expressions) + sel.from
-	q.sql, err = o.apply(inner, c.newAlias())
-	return q, err
+	if o.sorted != nil || o.distinct != nil {
+		return o.apply(inner, c.newAlias())
+	}
+
+	q.sql = inner.sql + o.limits()
+	if o.limits() == "" {
+		q.numbered = sel.passOnOrder(expressions)
+	}
+	return q, nil
 }
 
 // sortsFirst reports whether to choose the rows before computing their outputs. DuckDB would compute those of all rows,
@@ -160,6 +168,9 @@ func (o *ordering) addDistinct(sel *selection) error {
 			o.sorted = append(o.sorted, index)
 			o.directions = append(o.directions, ascending)
 		}
+	}
+	if items != nil {
+		o.sortByPosition(sel)
 	}
 	return nil
 }
@@ -260,15 +271,11 @@ func (o *ordering) limits() (sql string) {
 }
 
 // apply returns the query that sorts and cuts the rows of one that has all targets.
-func (o *ordering) apply(inner *query, alias string) (string, error) {
-	if o.sorted == nil && o.distinct == nil {
-		return inner.sql + o.limits(), nil
-	}
-
+func (o *ordering) apply(inner *query, alias string) (*query, error) {
 	read := func(i int) builtin.Value { return inner.read(alias, i) }
 	order, err := o.orderBy(read)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 
 	rows := inner.as(alias)
@@ -277,7 +284,7 @@ func (o *ordering) apply(inner *query, alias string) (string, error) {
 		for _, index := range o.distinct {
 			key, err := builtin.Key(read(index))
 			if err != nil {
-				return "", err
+				return nil, err
 			}
 			keys = append(keys, key)
 		}
@@ -288,11 +295,14 @@ func (o *ordering) apply(inner *query, alias string) (string, error) {
 		}
 		rows = fmt.Sprintf("(SELECT DISTINCT ON (%s) * FROM %s%s) AS %s", strings.Join(keys, ", "), rows, first, alias)
 	}
+	if o.isStable {
+		rows = fmt.Sprintf(`(SELECT *, row_number() OVER () AS "#arrival" FROM %s) AS %s`, rows, alias)
+	}
 	if o.keepsTies && o.limit != "" {
 		rows += fmt.Sprintf(" QUALIFY %s", o.ties(order))
 	}
 	if o.isStable {
-		order += ", row_number() OVER ()"
+		order += ", " + alias + `."#arrival"`
 	}
 	if order != "" {
 		rows += " ORDER BY " + order
@@ -302,7 +312,12 @@ func (o *ordering) apply(inner *query, alias string) (string, error) {
 	for i := range outputs {
 		outputs[i] = alias + "." + columnAlias(i)
 	}
-	return selectList(outputs) + " FROM " + rows + o.limits(), nil
+	from := " FROM " + rows + o.limits()
+	q := &query{sql: selectList(outputs) + from, columns: inner.columns[:o.outputs]}
+	if order != "" {
+		q.numbered = func() string { return numbering(outputs, order, " FROM (SELECT *"+from+") AS "+alias) }
+	}
+	return q, nil
 }
 
 // ties returns the condition for the rows up to the limit, and those that sort like the last of them.

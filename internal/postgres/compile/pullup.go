@@ -44,5 +44,7 @@ func (q *query) merge(p place, named *source, given *ast.Alias) (*fromItem, erro
 
 	level.conditions = append(level.conditions, q.plain.level.conditions...)
 	level.expandables = append(level.expandables, q.plain.level.expandables...)
-	return &fromItem{named.namespace(), q.plain.from.sql, q.plain.from.alias}, err
+	item := *q.plain.from
+	item.namespace = named.namespace()
+	return &item, err
 }

@@ -17,6 +17,9 @@ type query struct {
 	columns    []column
 	isUnionAll bool   // Its SQL is one, so more can follow without parentheses.
 	plain      *plain // nil unless the query may be merged, in which case each value's SQL counts
+
+	// numbered returns the query with one more column, which has each row's position. It is nil if the rows have no order.
+	numbered func() string
 }
 
 // as returns the query as a part of FROM.
@@ -83,12 +86,17 @@ func (c *compiler) query(parent *scope, node *ast.SelectStmt, keepsUnknown bool)
 		return nil, err
 	}
 
-	if with != "" {
-		q.plain = nil
-		q.isUnionAll = false
-		q.sql = with + " SELECT * FROM " + q.as(c.newAlias())
+	if with == nil {
+		return q, nil
 	}
-	return q, nil
+
+	alias := c.newAlias()
+	prefixed := func(sql string) string { return with() + " SELECT * FROM (" + sql + ") AS " + alias }
+	whole := &query{sql: prefixed(q.sql), columns: q.columns}
+	if q.numbered != nil {
+		whole.numbered = func() string { return prefixed(q.numbered()) }
+	}
+	return whole, nil
 }
 
 func (c *compiler) values(s *scope, node *ast.SelectStmt) (*query, error) {

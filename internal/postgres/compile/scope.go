@@ -66,6 +66,7 @@ type level struct {
 
 	expandables     []*expandable // in its FROM, and in that of the subqueries that it has merged
 	hasGroupingSets bool
+	position        func() string // that of its FROM
 
 	conditions []string // of its WHERE, after those of the subqueries that it has merged
 	groupedSet string   // a table for FROM that has the rows of a set-returning function in GROUP BY, or ""

@@ -41,6 +41,7 @@ func (c *compiler) selection(outer *scope, node *ast.SelectStmt, keepsUnknown bo
 		return nil, err
 	}
 	s := outer.seeing(from.namespace)
+	s.level.position = from.position
 	if err := s.level.defineWindows(node.WindowClause); err != nil {
 		return nil, err
 	}

@@ -53,7 +53,7 @@ func (c *compiler) windowCall(s *scope, name string, node *ast.FuncCall) (builti
 	if err != nil {
 		return builtin.Value{}, err
 	}
-	return c.aggregate(inner, name, node, builtin.Clauses{IsWindow: true, Over: over})
+	return c.aggregate(inner, name, node, builtin.Clauses{IsWindow: true, Over: over + s.windowOrder(name, window)})
 }
 
 func (l *level) defineWindows(nodes []*ast.Node) error {

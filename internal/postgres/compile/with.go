@@ -1,7 +1,6 @@
 package compile
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -14,11 +13,29 @@ import (
 
 // commonTable is a query in WITH.
 type commonTable struct {
-	name  string // in DuckDB's SQL
-	query *query
+	name string // in DuckDB's SQL
+	body
+
+	isMaterialized bool // PostgreSQL computes it once, so that all its readers see the same values.
+	isShared       bool // It is materialized, or has several readers.
 
 	isRecurring bool // Its own recursive term is being compiled.
 	recursions  int  // counts its readings there
+}
+
+func (t *commonTable) definition() string {
+	if t.isMaterialized {
+		return t.name + " AS MATERIALIZED (" + t.sql() + ")"
+	}
+	return t.name + " AS (" + t.sql() + ")"
+}
+
+// reading returns the table as it stands in FROM. DuckDB keeps the rows of a shared one in no order.
+func (t *commonTable) reading() string {
+	if !t.isShared || t.query.numbered == nil {
+		return t.name
+	}
+	return "(SELECT * FROM " + t.name + " ORDER BY " + t.position(t.name)() + ")"
 }
 
 // noteReading refuses the recursions that PostgreSQL does, and that DuckDB gives a meaning of its own.
@@ -43,47 +60,53 @@ func (s *scope) commonTable(name string) *commonTable {
 	return nil
 }
 
-// with adds the tables of a query's WITH to a scope, and returns its SQL, or "" if there is no such clause.
-func (c *compiler) with(s *scope, owner *ast.SelectStmt) (string, error) {
+// with adds the tables of a query's WITH to a scope, and returns a function for its SQL, or nil if there is no such clause.
+func (c *compiler) with(s *scope, owner *ast.SelectStmt) (func() string, error) {
 	node := owner.WithClause
 	if node == nil {
-		return "", nil
+		return nil, nil
 	}
 
 	s.commonTables = map[string]*commonTable{}
-	var definitions []string
+	var tables []*commonTable
 	for i, item := range node.Ctes {
 		isRead := func(later *ast.Node) bool { return readings(item, later.GetCommonTableExpr().Ctename) > 0 }
 		if node.Recursive && slices.ContainsFunc(node.Ctes[i+1:], isRead) {
-			return "", c.at(builtin.Unsupported("a query in WITH RECURSIVE that reads a later one"), locationOf(item))
+			return nil, c.at(builtin.Unsupported("a query in WITH RECURSIVE that reads a later one"), locationOf(item))
 		}
-
-		definition, err := c.commonTable(s, item.GetCommonTableExpr(), node.Recursive)
-		if err != nil {
-			return "", c.at(err, locationOf(item))
-		}
-		definitions = append(definitions, definition)
 
 		given := item.GetCommonTableExpr()
-		q := s.commonTables[given.Ctename].query
-		if q.plain != nil && (given.Ctematerialized == ast.CTEMaterialize_CTEMaterializeAlways || builtin.IsVolatile(q.sql) ||
-			readings(&ast.Node{Node: &ast.Node_SelectStmt{SelectStmt: owner}}, given.Ctename) > 1) {
-			q.plain = nil
+		table, err := c.commonTable(s, given, node.Recursive)
+		if err != nil {
+			return nil, c.at(err, locationOf(item))
+		}
+		tables = append(tables, table)
+
+		table.isShared = table.isMaterialized || readings(&ast.Node{Node: &ast.Node_SelectStmt{SelectStmt: owner}}, given.Ctename) > 1
+		if table.isShared {
+			table.query.plain = nil
 		}
 	}
 
-	if node.Recursive {
-		return "WITH RECURSIVE " + strings.Join(definitions, ", "), nil
-	}
-	return "WITH " + strings.Join(definitions, ", "), nil
+	return func() string {
+		definitions := make([]string, len(tables))
+		for i, table := range slices.Backward(tables) { // One may ask an earlier one for positions.
+			definitions[i] = table.definition()
+		}
+
+		if node.Recursive {
+			return "WITH RECURSIVE " + strings.Join(definitions, ", ")
+		}
+		return "WITH " + strings.Join(definitions, ", ")
+	}, nil
 }
 
-func (c *compiler) commonTable(s *scope, node *ast.CommonTableExpr, mayRecur bool) (_ string, err error) {
+func (c *compiler) commonTable(s *scope, node *ast.CommonTableExpr, mayRecur bool) (_ *commonTable, err error) {
 	switch {
 	case s.commonTables[node.Ctename] != nil:
-		return "", sqlstate.New(sqlstate.DuplicateAlias, "WITH query name %q specified more than once", node.Ctename)
+		return nil, sqlstate.New(sqlstate.DuplicateAlias, "WITH query name %q specified more than once", node.Ctename)
 	case node.SearchClause != nil || node.CycleClause != nil:
-		return "", builtin.Unsupported("SEARCH and CYCLE")
+		return nil, builtin.Unsupported("SEARCH and CYCLE")
 	}
 
 	table := &commonTable{name: `"#` + c.newAlias() + `"`} // No topic has such a name.
@@ -96,16 +119,12 @@ func (c *compiler) commonTable(s *scope, node *ast.CommonTableExpr, mayRecur boo
 		}
 	}
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	s.commonTables[node.Ctename] = table
 
-	// PostgreSQL computes such a query once, so that all its readers see the same values.
-	materialized := ""
-	if node.Ctematerialized == ast.CTEMaterialize_CTEMaterializeAlways || builtin.IsVolatile(table.query.sql) {
-		materialized = "MATERIALIZED "
-	}
-	return fmt.Sprintf("%s AS %s(%s)", table.name, materialized, table.query.sql), nil
+	s.commonTables[node.Ctename] = table
+	table.isMaterialized = node.Ctematerialized == ast.CTEMaterialize_CTEMaterializeAlways || builtin.IsVolatile(table.query.sql)
+	return table, nil
 }
 
 func (t *commonTable) rename(node *ast.CommonTableExpr) error {

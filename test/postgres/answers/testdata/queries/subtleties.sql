@@ -58,3 +58,21 @@ SELECT 1 FROM trips JOIN drivers USING (id) AS trips
 -- ANY with an operator that is no test
 -- fails: 42809
 SELECT id + ANY ('{1,2}') FROM trips
+
+-- aggregates get the rows of a large sorted subquery in their order
+WITH sorted AS (SELECT n FROM generate_series(1, 300000) AS n ORDER BY n DESC), marked AS (SELECT n, n % 2 AS odd FROM sorted)
+SELECT odd, md5(string_agg(n::text, ',')), md5(json_agg(n)::text) FROM marked GROUP BY odd ORDER BY odd
+
+-- several readers get the rows of a sorted query in WITH in their order
+WITH sorted AS (SELECT n FROM generate_series(1, 300000) AS n ORDER BY n DESC)
+SELECT (SELECT n FROM sorted LIMIT 1), (SELECT (array_agg(n))[200000] FROM sorted)
+
+-- DISTINCT ON takes the first rows of a sorted subquery
+SELECT DISTINCT ON (n % 3) n FROM (SELECT n FROM generate_series(1, 300000) AS n ORDER BY n % 3, n DESC) AS sorted
+
+-- a partition has the order of a sorted subquery
+SELECT id, row_number() OVER (PARTITION BY city) FROM (SELECT id, city FROM trips ORDER BY city, id DESC) AS sorted ORDER BY id
+
+-- an aggregate gets the rows of a sorted subquery for each outer row
+SELECT id, (SELECT json_agg(t) FROM (SELECT id, km FROM trips WHERE driver_id = d.id ORDER BY started DESC LIMIT 2) AS t)
+FROM drivers AS d ORDER BY id

@@ -142,7 +142,8 @@ func jsonReaders() (entries []Entry) {
 		{"jsonb_exists_any(jsonb, text[]) bool", hasKeys("list_has_any")},
 		{"?&(jsonb, text[]) bool", hasKeys("list_has_all")},
 		{"jsonb_exists_all(jsonb, text[]) bool", hasKeys("list_has_all")},
-		{"@>(jsonb, jsonb) bool", func(c *Call) (string, error) { return c.contains(c.Args[0], c.Args[1]), nil }},
+		{"@>(jsonb, jsonb) bool", containsSecond},
+		{"jsonb_contains(jsonb, jsonb) bool", containsSecond},
 		{"<@(jsonb, jsonb) bool", func(c *Call) (string, error) { return c.contains(c.Args[1], c.Args[0]), nil }},
 		{"jsonb_pretty(jsonb) text", func(c *Call) (string, error) {
 			indented := printing
@@ -256,6 +257,8 @@ func hasKeys(function string) Emitter {
 		return fmt.Sprintf("%s(%s, %s)", function, Expand(jsonKeys, c.Args[0].SQL), c.Args[1].SQL), nil
 	}
 }
+
+func containsSecond(c *Call) (string, error) { return c.contains(c.Args[0], c.Args[1]), nil }
 
 // contains is the operator @>. It follows the structure of the pattern, which must be known down to its scalars.
 func (c *Call) contains(v, pattern Value) string {

@@ -63,7 +63,8 @@ func numberCasts() []CastEntry {
 
 		{"float4", "float8", Implicit, plain},
 		{"float8", "float4", Assignment, SQL(checkUnderflow("$1 <> 0 AND CAST($1 AS FLOAT) = 0", "CAST($1 AS FLOAT)"))},
-		{"float4 float8", "int2 int4 int8", Assignment, plain}, // Both round half to even.
+		// Both round half to even. DuckDB checks a range before it rounds, so 32767.6 would wrap around as a SMALLINT.
+		{"float4 float8", "int2 int4 int8", Assignment, func(c *Call) (string, error) { return c.toResult(c.Expand("CAST($1 AS BIGINT)")), nil }},
 		{"float4", "numeric", Assignment, func(c *Call) (string, error) { return fromFloat(c.Expand("CAST($1 AS DOUBLE)"), 6), nil }},
 		{"float8", "numeric", Assignment, func(c *Call) (string, error) { return fromFloat(c.Args[0].SQL, exactDigits), nil }},
 

@@ -126,17 +126,42 @@ func similarSubstring(c *Call) (string, error) {
 	if pattern := c.Args[1].Constant; pattern != nil {
 		// What comes before the group is as short as it can be.
 		if before, after, hasGroup := strings.Cut(*pattern, "{1,1}?("); hasGroup {
-			lazy := strings.ReplaceAll(before, ".*", ".*?") + "(" + strings.Replace(after, "){1,1}(?:", ")(?:", 1)
+			lazy := lazily(before) + "(" + strings.Replace(after, "){1,1}(?:", ")(?:", 1)
 			c.Args[1].Constant = &lazy
 		}
 	}
 	return firstGroup(c)
 }
 
+// regexpToken matches a quantifier's last character, or a longer part in which such a character is none.
+var regexpToken = regexp.MustCompile(`\\.|\[[^\]]*\]|\(\?:|[*+?}]`)
+
+// lazily makes each quantifier of a pattern take as little as it can.
+func lazily(pattern string) string {
+	return regexpToken.ReplaceAllStringFunc(pattern, func(token string) string {
+		if len(token) == 1 {
+			return token + "?"
+		}
+		return token
+	})
+}
+
+// checkRepeats refuses to list all matches if an empty one may lie ahead of where the search resumes. DuckDB lists it twice.
+func (c *Call) checkRepeats(e expression) {
+	anchors := []syntax.Op{syntax.OpBeginLine, syntax.OpEndLine, syntax.OpEndText, syntax.OpWordBoundary, syntax.OpNoWordBoundary}
+	if shortestMatch(e.tree) == 0 && contains(e.tree, func(t *syntax.Regexp) bool { return slices.Contains(anchors, t.Op) }) {
+		c.keep(Value{}, Unsupported("all matches of a pattern that has an anchor and may be empty").WithHint("Use + instead of *."))
+	}
+}
+
 func regexpMatches(c *Call) (string, error) {
 	e, isGlobal, err := c.flaggedFinder(2, c.Function.Kind == Set, true)
 	if err != nil {
 		return "", err
+	}
+
+	if isGlobal {
+		c.checkRepeats(e)
 	}
 
 	count := e.tree.MaxCap()
@@ -286,6 +311,7 @@ func regexpCount(c *Call) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	c.checkRepeats(e)
 	return c.toResult("len(" + c.allFromStart(e, 0) + ")"), nil
 }
 
@@ -300,5 +326,10 @@ func regexpSubstring(c *Call) (string, error) {
 		c.numberArg(3, 1)
 		return Null(c.Result).SQL, nil
 	}
-	return fmt.Sprintf("%s[%d]", c.allFromStart(e, min(group, e.tree.MaxCap())), c.numberArg(3, 1)), nil
+
+	occurrence := c.numberArg(3, 1)
+	if occurrence > 1 {
+		c.checkRepeats(e)
+	}
+	return fmt.Sprintf("%s[%d]", c.allFromStart(e, min(group, e.tree.MaxCap())), occurrence), nil
 }

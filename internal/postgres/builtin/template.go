@@ -160,9 +160,12 @@ func bind(body func(names ...string) string, args ...string) string {
 
 // Each returns the list of what body makes of a list's elements.
 func Each(list string, body func(element string) string) string {
-	element := variableFor("each", list)
+	element := ElementOf(list)
 	return fmt.Sprintf("list_transform(%s, lambda %s: %s)", list, element, body(element))
 }
+
+// ElementOf returns what Each gives its body for a list.
+func ElementOf(list string) string { return variableFor("each", list) }
 
 // Check returns SQL that raises an error where a condition is true, and is body elsewhere. Both may be templates.
 //

@@ -26,8 +26,12 @@ func (c *compiler) call(s *scope, node *ast.FuncCall) (builtin.Value, error) {
 	if err != nil {
 		return builtin.Value{}, err
 	}
-	sets := s.level.sets
-	args, err := c.expressions(s, nodes)
+	var innerSets []builtin.Value
+	inner := *s
+	if c.Has(name, builtin.Set) {
+		inner.clause.innerSets = &innerSets
+	}
+	args, err := c.expressions(&inner, nodes)
 	if err != nil {
 		return builtin.Value{}, err
 	}
@@ -45,16 +49,26 @@ func (c *compiler) call(s *scope, node *ast.FuncCall) (builtin.Value, error) {
 		return builtin.Value{}, wrongCall("WITHIN GROUP is required for ordered-set aggregate %s", name)
 	case node.AggStar || node.AggDistinct || node.AggOrder != nil || node.AggFilter != nil:
 		return builtin.Value{}, wrongCall("%s is not an aggregate function", name)
-	case f.Kind == builtin.Set && s.level.sets > sets:
-		return builtin.Value{}, builtin.Unsupported("a set-returning function in the arguments of another").WithHint("Move the inner one to FROM.")
+	case len(innerSets) > 1:
+		return builtin.Value{}, errNestedSets
 	}
 
 	v, err := c.Emit(f, args, builtin.Clauses{})
 	if err != nil || f.Kind != builtin.Set {
 		return v, err
 	}
+
+	// The function is called for each element of the inner set.
+	if innerSets != nil {
+		s.level.hasNestedSets = true
+		v = builtin.Value{SQL: "flatten(" + builtin.Each(innerSets[0].SQL, func(string) string { return v.SQL }) + ")", Type: v.Type}
+	}
 	return c.setCall(s, v)
 }
+
+// errNestedSets refuses sets that PostgreSQL would advance side by side with an inner one.
+var errNestedSets = builtin.Unsupported("other set-returning functions beside one that is the argument of another").
+	WithHint("Move the inner one to FROM.")
 
 func wrongCall(format string, args ...any) error {
 	return sqlstate.New(sqlstate.WrongObjectType, format, args...)
@@ -87,6 +101,9 @@ func (c *compiler) setCall(s *scope, set builtin.Value) (builtin.Value, error) {
 	switch {
 	case !s.clause.allowsSets:
 		return set, sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not allowed in %s", s.clause.name)
+	case s.clause.innerSets != nil:
+		*s.clause.innerSets = append(*s.clause.innerSets, set)
+		return builtin.Value{SQL: builtin.ElementOf(set.SQL), Type: set.Type}, nil
 	case s.clause.name == "GROUP BY":
 		return c.groupedSet(s, set)
 	}

@@ -20,6 +20,8 @@ type fromItem struct {
 	sql func() string
 	// alias is that of a table, and "" for any other item.
 	alias string
+	// soleAlias qualifies all columns of the item. It is "" if they have several.
+	soleAlias string
 	// position returns the column that numbers the rows of a sorted subquery. It is nil for any other item.
 	position func() string
 }
@@ -222,7 +224,7 @@ func newItem(p place, sql func() string, alias string, s *source, given *ast.Ali
 		p.scope.level.expandables = append(p.scope.level.expandables, host)
 	}
 
-	return &fromItem{namespace: s.namespace(), sql: func() string {
+	return &fromItem{namespace: s.namespace(), soleAlias: alias, sql: func() string {
 		if s.isMarked {
 			return fmt.Sprintf(`(SELECT *, true AS "#row" FROM %s) AS %s`, sql(), alias)
 		}
@@ -247,116 +249,4 @@ func (s *source) rename(given *ast.Alias) error {
 		s.columns[i] = &column{name, s.columns[i].value}
 	}
 	return nil
-}
-
-func (c *compiler) join(p place, node *ast.JoinExpr) (*fromItem, error) {
-	kind := strings.TrimPrefix(node.Jointype.String(), "JOIN_")
-	left, err := c.fromItem(place{scope: p.scope, before: p.before, isPadded: p.isPadded || kind == "RIGHT" || kind == "FULL"}, node.Larg)
-	if err != nil {
-		return nil, err
-	}
-	right, err := c.fromItem(place{
-		scope: p.scope, before: p.before.with(left.namespace), isPadded: p.isPadded || kind == "LEFT" || kind == "FULL",
-		keepsEmpty: !p.isPadded && kind == "LEFT" && node.Quals.GetAConst().GetBoolval().GetBoolval(),
-	}, node.Rarg)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkNames(left.namespace, right.namespace); err != nil {
-		return nil, err
-	}
-
-	joined := &fromItem{namespace: left.with(right.namespace)}
-	var condition string
-	if node.Quals != nil {
-		condition, err = c.condition(p.scope.seeing(joined.namespace).in("JOIN conditions"), node.Quals)
-	} else {
-		condition, err = c.joinUsing(joined, left, right, node)
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	joined.sql = func() string {
-		if kind == "INNER" && condition == "" {
-			return fmt.Sprintf("(%s CROSS JOIN %s)", left.sql(), right.sql())
-		}
-		return fmt.Sprintf("(%s %s JOIN %s ON %s)", left.sql(), kind, right.sql(), cmp.Or(condition, "true"))
-	}
-	if node.Alias == nil {
-		return joined, nil
-	}
-
-	whole := &source{columns: joined.columns}
-	err = whole.rename(node.Alias)
-	joined.namespace = whole.namespace()
-	return joined, err
-}
-
-// joinUsing merges the columns that USING or NATURAL names, and returns their condition, or "" if there are none.
-func (c *compiler) joinUsing(joined, left, right *fromItem, node *ast.JoinExpr) (string, error) {
-	using := names(node.UsingClause)
-	for _, column := range left.columns {
-		if node.IsNatural && len(named(right.columns, column.name, false)) > 0 {
-			using = append(using, column.name)
-		}
-	}
-
-	var merged []*column
-	var conditions []string
-	for _, name := range using {
-		one, err := usedColumn(left, name, "left")
-		if err != nil {
-			return "", err
-		}
-		other, err := usedColumn(right, name, "right")
-		if err != nil {
-			return "", err
-		}
-
-		equal, err := c.Call("=", one.value, other.value)
-		if err != nil {
-			return "", err
-		}
-		value, err := c.merge(node.Jointype, one.value, other.value)
-		if err != nil {
-			return "", err
-		}
-
-		conditions = append(conditions, equal.SQL)
-		merged = append(merged, &column{one.name, value})
-		joined.columns = slices.DeleteFunc(joined.columns, func(c *column) bool { return c == one || c == other })
-	}
-
-	joined.columns = slices.Concat(merged, joined.columns)
-	if node.JoinUsingAlias != nil {
-		common := &source{name: node.JoinUsingAlias.Aliasname, columns: merged}
-		if err := checkNames(joined.namespace, common.namespace()); err != nil {
-			return "", err
-		}
-		joined.sources = append(joined.sources, common)
-	}
-	return strings.Join(conditions, " AND "), nil
-}
-
-func usedColumn(item *fromItem, name, side string) (*column, error) {
-	found, _, err := (&scope{namespace: item.namespace}).find([]string{name})
-	if err == nil && found == nil {
-		err = sqlstate.New(sqlstate.UndefinedColumn, "column %q specified in USING clause does not exist in %s table", name, side)
-	}
-	return found, err
-}
-
-// merge returns the one value that a join with USING shows for two columns.
-func (c *compiler) merge(kind ast.JoinType, left, right builtin.Value) (builtin.Value, error) {
-	both, common, err := c.Unify("JOIN/USING", left, right)
-	switch {
-	case err != nil:
-		return builtin.Value{}, err
-	case kind == ast.JoinType_JOIN_FULL:
-		return builtin.Value{SQL: "coalesce(" + both[0].SQL + ", " + both[1].SQL + ")", Type: common}, nil
-	case kind == ast.JoinType_JOIN_RIGHT, kind == ast.JoinType_JOIN_INNER && !left.Type.Is(common) && right.Type.Is(common):
-		return both[1], nil
-	}
-	return both[0], nil
 }

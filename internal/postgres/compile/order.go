@@ -34,32 +34,17 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 		return nil, err
 	}
 
-	inner := &query{}
-	level := sel.scope.level
-	sortsBySet := false
+	inner, err := c.outputs(sel, o, keepsUnknown)
+	if err != nil {
+		return nil, err
+	}
 	var expressions []string
-	for i, t := range sel.targets {
-		sets := level.sets
-		v, err := c.value(sel.scope, t)
-		sortsBySet = sortsBySet || (level.sets > sets && slices.Contains(o.sorted, i))
-		if err == nil && (!keepsUnknown || slices.Contains(o.sorted, i) || slices.Contains(o.distinct, i)) {
-			v, err = c.known(v)
-		}
-		if err != nil {
-			return nil, err
-		}
-		inner.columns = append(inner.columns, column{t.name, v})
-		expressions = append(expressions, v.SQL)
+	for _, column := range inner.columns {
+		expressions = append(expressions, column.value.SQL)
 	}
 	if sel.from == "" {
 		sel.from = sel.rows()
 	}
-
-	// PostgreSQL computes such sets after DISTINCT ON.
-	if level.sets > 0 && !sortsBySet && o.distinct != nil && sel.node.SortClause != nil && sel.node.DistinctClause[0].GetNode() != nil {
-		return nil, builtin.Unsupported("DISTINCT ON with a set-returning function in another output").WithHint("Move DISTINCT ON to a subquery.")
-	}
-	o.isStable = o.distinct == nil && (level.sets > 0 || (level.expansions() > 0 && sel.scope.grouping == nil))
 
 	q := &query{columns: inner.columns[:o.outputs]}
 	if o.sortsFirst(sel, inner) {
@@ -80,6 +65,36 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 		q.numbered = sel.passOnOrder(expressions)
 	}
 	return q, nil
+}
+
+// outputs compiles the targets. It returns a query without SQL.
+func (c *compiler) outputs(sel *selection, o *ordering, keepsUnknown bool) (*query, error) {
+	inner := &query{}
+	level := sel.scope.level
+	sortsBySet := false
+	for i, t := range sel.targets {
+		sets := level.sets
+		v, err := c.value(sel.scope, t)
+		if err == nil && (!keepsUnknown || slices.Contains(o.sorted, i) || slices.Contains(o.distinct, i)) {
+			v, err = c.known(v)
+		}
+		if err != nil {
+			return nil, err
+		}
+		inner.columns = append(inner.columns, column{t.name, v})
+		sortsBySet = sortsBySet || (level.sets > sets && slices.Contains(o.sorted, i))
+	}
+
+	isDistinctOn := o.distinct != nil && sel.node.DistinctClause[0].GetNode() != nil
+	switch {
+	case level.hasNestedSets && level.sets > 1:
+		return nil, errNestedSets
+	case level.sets > 0 && !sortsBySet && isDistinctOn && sel.node.SortClause != nil: // PostgreSQL computes these sets last.
+		return nil, builtin.Unsupported("DISTINCT ON with a set-returning function in another output").WithHint("Move DISTINCT ON to a subquery.")
+	}
+
+	o.isStable = o.distinct == nil && (level.sets > 0 || (level.expansions() > 0 && sel.scope.grouping == nil))
+	return inner, nil
 }
 
 // sortsFirst reports whether to choose the rows before computing their outputs. DuckDB would compute those of all rows,

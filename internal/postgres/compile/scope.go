@@ -64,6 +64,7 @@ type level struct {
 	reads   int // counts the references to its columns
 	sets    int // counts the calls of set-returning functions in its outputs
 
+	hasNestedSets   bool
 	expandables     []*expandable // in its FROM, and in that of the subqueries that it has merged
 	hasGroupingSets bool
 	position        func() string // that of its FROM
@@ -76,6 +77,9 @@ type level struct {
 type clause struct {
 	name                      string
 	allowsWindows, allowsSets bool
+
+	// innerSets collects those in the arguments of a set-returning function. It is nil elsewhere.
+	innerSets *[]builtin.Value
 }
 
 func newScope(parent *scope) *scope { return &scope{parent: parent, level: &level{}} }

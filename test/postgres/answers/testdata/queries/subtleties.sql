@@ -68,7 +68,7 @@ WITH sorted AS (SELECT n FROM generate_series(1, 300000) AS n ORDER BY n DESC)
 SELECT (SELECT n FROM sorted LIMIT 1), (SELECT (array_agg(n))[200000] FROM sorted)
 
 -- DISTINCT ON takes the first rows of a sorted subquery
-SELECT DISTINCT ON (n % 3) n FROM (SELECT n FROM generate_series(1, 300000) AS n ORDER BY n % 3, n DESC) AS sorted
+SELECT DISTINCT ON (rest) n FROM (SELECT n, n % 3 AS rest FROM generate_series(1, 300000) AS n ORDER BY rest, n DESC) AS sorted
 
 -- a partition has the order of a sorted subquery
 SELECT id, row_number() OVER (PARTITION BY city) FROM (SELECT id, city FROM trips ORDER BY city, id DESC) AS sorted ORDER BY id
@@ -76,3 +76,29 @@ SELECT id, row_number() OVER (PARTITION BY city) FROM (SELECT id, city FROM trip
 -- an aggregate gets the rows of a sorted subquery for each outer row
 SELECT id, (SELECT json_agg(t) FROM (SELECT id, km FROM trips WHERE driver_id = d.id ORDER BY started DESC LIMIT 2) AS t)
 FROM drivers AS d ORDER BY id
+
+-- the keys of the objects in an array
+SELECT id, jsonb_object_keys(jsonb_array_elements(items)) FROM visits ORDER BY id
+
+-- groups of the elements of nested sets
+SELECT unnest(string_to_array(unnest(tags), ' ')) AS word, count(*) FROM trips GROUP BY 1 ORDER BY 1
+
+-- a left join whose subquery reads both sides
+SELECT d.id, t.id FROM drivers AS d
+LEFT JOIN trips AS t ON t.driver_id = d.id AND NOT EXISTS (SELECT FROM trips AS later WHERE later.driver_id = d.id AND later.id > t.id)
+ORDER BY 1, 2
+
+-- a left join with a function and any condition
+SELECT id, item FROM visits LEFT JOIN jsonb_array_elements(items) AS item ON item->>'sku' LIKE 'b%' OR id = 3 ORDER BY id
+
+-- filters in a JSON path
+SELECT id, jsonb_path_query_array(items, '$[*] ? (@.price > 2 && (@.sku == "b" || @.sku < "b")).sku'), context @? '$ ? (@.utm != null)',
+  jsonb_path_query_array('[1, "1", null, [2], {}, true, 1.0]', '$ ? (@ != 1)'), jsonb_contains(context, '{"n": 1}')
+FROM visits ORDER BY id
+
+-- a float that rounds to beyond an integer's range
+-- fails: 22003
+SELECT (32767.6 + id - 1)::float8::smallint FROM trips WHERE id = 1
+
+-- what comes before the marked part of a SIMILAR pattern is as short as it can be
+SELECT substring('xxyz' SIMILAR 'x+#"%#"z?' ESCAPE '#')

@@ -58,6 +58,17 @@ func (l *level) expansions() (count int) {
 	return count
 }
 
+// numberElements returns the columns that count the elements of each expansion.
+func (l *level) numberElements() (columns []string) {
+	for _, item := range l.expandables {
+		for i, e := range item.expansions {
+			item.expansions[i].isNumbered = true
+			columns = append(columns, item.alias+"."+e.column(len(e.sets)))
+		}
+	}
+	return columns
+}
+
 // placeGuards gives each expansion the conditions that read only the rows before it, and returns the others. DuckDB would
 // not move a condition that may fail, and so would compute sets for rows that the query has ruled out.
 func (l *level) placeGuards() (rest []string) {

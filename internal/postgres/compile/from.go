@@ -22,7 +22,7 @@ type fromItem struct {
 	alias string
 	// soleAlias qualifies all columns of the item. It is "" if they have several.
 	soleAlias string
-	// position returns the column that numbers the rows of a sorted subquery. It is nil for any other item.
+	// position returns the column that numbers the rows of a sorted subquery. It is nil if the item has none.
 	position func() string
 }
 
@@ -54,7 +54,7 @@ func (c *compiler) fromList(s *scope, nodes []*ast.Node) (*fromItem, error) {
 		return items[0], nil
 	}
 
-	return &fromItem{namespace: all, sql: func() string {
+	return &fromItem{namespace: all, position: firstPosition(items...), sql: func() string {
 		parts := []string{oneRow(c.newAlias())}
 		if len(items) > 0 {
 			parts = nil

@@ -31,7 +31,7 @@ func (c *compiler) join(p place, node *ast.JoinExpr) (*fromItem, error) {
 		return nil, err
 	}
 
-	joined := &fromItem{namespace: left.with(right.namespace)}
+	joined := &fromItem{namespace: left.with(right.namespace), position: firstPosition(left, right)}
 	var condition string
 	if node.Quals != nil {
 		condition, err = c.condition(p.scope.seeing(joined.namespace).in("JOIN conditions"), node.Quals)

@@ -184,9 +184,7 @@ func (o *ordering) addDistinct(sel *selection) error {
 			o.directions = append(o.directions, ascending)
 		}
 	}
-	if items != nil {
-		o.sortByPosition(sel)
-	}
+	o.sortByPosition(sel)
 	return nil
 }
 

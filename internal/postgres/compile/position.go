@@ -2,6 +2,7 @@ package compile
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
 
@@ -65,10 +66,10 @@ func (sel *selection) passOnOrder(outputs []string) func() string {
 	}
 }
 
-// sortByPosition makes the first row of each DISTINCT ON without ORDER BY the one that came first.
+// sortByPosition decides between the rows that ORDER BY or DISTINCT ON takes for equal.
 func (o *ordering) sortByPosition(sel *selection) {
 	position := sel.scope.position()
-	if position == nil || sel.node.SortClause != nil {
+	if position == nil || o.sorted == nil || o.keepsTies {
 		return
 	}
 
@@ -82,8 +83,27 @@ func (o *ordering) sortByPosition(sel *selection) {
 func (s *scope) windowOrder(function string, window *ast.WindowDef) string {
 	countsRows := slices.Contains([]string{"row_number", "lag", "lead", "ntile"}, function)
 	isOnlyPartitioned := window.PartitionClause != nil && window.OrderClause == nil && window.FrameOptions&frameIsGiven == 0
-	if !countsRows || !isOnlyPartitioned || s.position() == nil {
+	if !countsRows || !isOnlyPartitioned || s.grouping != nil {
 		return ""
 	}
-	return " ORDER BY " + s.position()()
+
+	var keys []string
+	if s.level.position != nil {
+		keys = append(keys, s.level.position())
+	}
+	keys = append(keys, s.level.numberElements()...)
+	if keys == nil {
+		return ""
+	}
+	return " ORDER BY " + strings.Join(keys, ", ")
+}
+
+// firstPosition returns fromItem.position for a join of some items.
+func firstPosition(items ...*fromItem) func() string {
+	for _, item := range items {
+		if item.position != nil {
+			return item.position
+		}
+	}
+	return nil
 }

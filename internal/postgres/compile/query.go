@@ -89,14 +89,17 @@ func (c *compiler) query(parent *scope, node *ast.SelectStmt, keepsUnknown bool)
 	if with == nil {
 		return q, nil
 	}
+	return q.after(with, c.newAlias()), nil
+}
 
-	alias := c.newAlias()
+// after returns the query with a WITH clause before it.
+func (q *query) after(with func() string, alias string) *query {
 	prefixed := func(sql string) string { return with() + " SELECT * FROM (" + sql + ") AS " + alias }
 	whole := &query{sql: prefixed(q.sql), columns: q.columns}
 	if q.numbered != nil {
 		whole.numbered = func() string { return prefixed(q.numbered()) }
 	}
-	return whole, nil
+	return whole
 }
 
 func (c *compiler) values(s *scope, node *ast.SelectStmt) (*query, error) {

@@ -102,3 +102,13 @@ SELECT (32767.6 + id - 1)::float8::smallint FROM trips WHERE id = 1
 
 -- what comes before the marked part of a SIMILAR pattern is as short as it can be
 SELECT substring('xxyz' SIMILAR 'x+#"%#"z?' ESCAPE '#')
+
+-- a partition has the order of a set's elements
+SELECT id, n, row_number() OVER (PARTITION BY id) FROM trips, generate_series(riders, 1, -1) AS n ORDER BY id, n
+
+-- an aggregate gets the rows of a sorted lateral subquery in their order
+SELECT d.id, array_agg(t.id) FROM drivers AS d
+LEFT JOIN LATERAL (SELECT id FROM trips WHERE driver_id = d.id ORDER BY km DESC LIMIT 3) AS t ON true GROUP BY d.id ORDER BY d.id
+
+-- sorting leaves the rows of a lateral subquery in their order
+SELECT d.id, t.id FROM drivers AS d, LATERAL (SELECT id FROM trips WHERE driver_id = d.id ORDER BY id DESC LIMIT 2) AS t ORDER BY d.id

@@ -49,10 +49,20 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 	q := &query{columns: inner.columns[:o.outputs]}
 	if o.sortsFirst(sel, inner) {
 		order, err := o.orderBy(func(i int) builtin.Value { return inner.columns[i].value })
+		if err != nil {
+			return nil, err
+		}
 		from := fmt.Sprintf(" FROM (SELECT *%s ORDER BY %s%s) AS %s", sel.from, order, o.limits(), sel.tableAlias)
-		q.sql = selectList(expressions[:o.outputs]) + from
-		q.numbered = fixed(numbering(expressions[:o.outputs], order, from))
-		return q, err
+
+		// Only the numbering sorts the chosen rows again.
+		inner.sql = selectList(expressions) + from
+		uncut := &ordering{outputs: o.outputs, sorted: o.sorted, directions: o.directions}
+		sorted, err := uncut.apply(inner, c.newAlias())
+		if err != nil {
+			return nil, err
+		}
+		sorted.sql = selectList(expressions[:o.outputs]) + from
+		return sorted, nil
 	}
 
 	inner.sql = selectList(expressions) + sel.from

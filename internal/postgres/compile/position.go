@@ -57,7 +57,7 @@ func (s *scope) position() func() string {
 // passOnOrder lets a SELECT that neither sorts nor cuts its rows keep their positions. It returns query.numbered.
 func (sel *selection) passOnOrder(outputs []string) func() string {
 	position := sel.scope.position()
-	if position == nil || sel.scope.level.sets > 0 {
+	if position == nil || sel.scope.level.sets > 0 || sel.scope.level.hasSortedWindow {
 		return nil
 	}
 	return func() string {

@@ -64,6 +64,7 @@ type level struct {
 	reads   int // counts the references to its columns
 	sets    int // counts the calls of set-returning functions in its outputs
 
+	hasSortedWindow bool
 	hasNestedSets   bool
 	expandables     []*expandable // in its FROM, and in that of the subqueries that it has merged
 	hasGroupingSets bool

@@ -53,6 +53,8 @@ func (c *compiler) windowCall(s *scope, name string, node *ast.FuncCall) (builti
 	if err != nil {
 		return builtin.Value{}, err
 	}
+
+	s.level.hasSortedWindow = s.level.hasSortedWindow || window.PartitionClause != nil || window.OrderClause != nil
 	return c.aggregate(inner, name, node, builtin.Clauses{IsWindow: true, Over: over + s.windowOrder(name, window)})
 }
 

@@ -112,3 +112,9 @@ LEFT JOIN LATERAL (SELECT id FROM trips WHERE driver_id = d.id ORDER BY km DESC 
 
 -- sorting leaves the rows of a lateral subquery in their order
 SELECT d.id, t.id FROM drivers AS d, LATERAL (SELECT id FROM trips WHERE driver_id = d.id ORDER BY id DESC LIMIT 2) AS t ORDER BY d.id
+
+-- a sorted subquery has its own WITH
+SELECT array_agg(id) FROM (WITH sorted AS (SELECT id FROM trips ORDER BY id DESC) SELECT id FROM sorted) AS t
+
+-- the nearest records for each outer row
+SELECT d.id, (SELECT json_agg(v) FROM (SELECT id, labels FROM visits ORDER BY abs(id - d.id), id LIMIT 2) AS v) FROM drivers AS d ORDER BY 1

@@ -42,6 +42,9 @@ func (e *Env) Coalesce(values []Value) (Value, error) {
 		}
 
 		// DuckDB computes what two expressions have in common before either, unless it stands in a CASE or a lambda.
+		if mixesTables(branches) && isRepeatable(branches[0]) {
+			return fmt.Sprintf("(CASE WHEN %s IS NULL THEN coalesce(NULL%s) ELSE %[1]s END)", branches[0], rest)
+		}
 		return Once(branches[0], func(first string) string { return "coalesce(" + first + rest + ")" })
 	})
 }

@@ -18,7 +18,7 @@ func (e *Env) Resolve(name string, args []Value) (*Function, error) {
 	}
 	candidates := filter(overloads, func(f *Function) bool { return f.accepts(given) })
 	if len(candidates) == 0 {
-		return nil, errUndefined(name, args, len(overloads) > 0)
+		return nil, errUndefined(name, args, slices.ContainsFunc(overloads, func(f *Function) bool { return f.takes(len(args)) }))
 	}
 
 	// An unknown operand is first taken to have the other's type.
@@ -52,8 +52,12 @@ func filter(functions []*Function, keeps func(*Function) bool) []*Function {
 
 func (f *Function) arg(i int) types.Type { return f.Args[min(i, len(f.Args)-1)] }
 
+func (f *Function) takes(arguments int) bool {
+	return arguments == len(f.Args) || (f.IsVariadic && arguments > len(f.Args))
+}
+
 func (f *Function) accepts(given []types.Type) bool {
-	if len(given) != len(f.Args) && (!f.IsVariadic || len(given) < len(f.Args)) {
+	if !f.takes(len(given)) {
 		return false
 	}
 
@@ -207,6 +211,7 @@ const castHint = "You might need to add explicit type casts."
 //go:embed function_names.txt
 var functionNames string
 
+// errUndefined takes whether the table has the name with as many arguments.
 func errUndefined(name string, args []Value, hasOverloads bool) error {
 	switch {
 	case !hasOverloads && (isOperator(name) || strings.Contains(functionNames, "\n"+name+"\n")):

@@ -6,10 +6,10 @@ WITH lines AS (SELECT id, item->>'sku' AS sku FROM visits CROSS JOIN LATERAL jso
 SELECT id, string_agg(sku, '>') FROM lines GROUP BY id ORDER BY id
 
 -- a left join with a function keeps the rows without elements
-SELECT id, tag, to_json(tag) FROM trips LEFT JOIN LATERAL unnest(tags) WITH ORDINALITY AS tag (word, place) ON true ORDER BY id
+SELECT id, tag::text, to_json(tag) FROM trips LEFT JOIN LATERAL unnest(tags) WITH ORDINALITY AS tag (word, place) ON true ORDER BY id
 
 -- a function reads the elements of another
-SELECT id, key, value FROM visits, jsonb_array_elements(items) AS item, jsonb_each_text(item) ORDER BY id
+SELECT id, key, member.value FROM visits, jsonb_array_elements(items) AS item, jsonb_each_text(item) AS member ORDER BY id
 
 -- a condition guards a function in FROM
 SELECT id, key FROM visits, jsonb_object_keys(context->'utm') AS key WHERE jsonb_typeof(context->'utm') = 'object' ORDER BY id

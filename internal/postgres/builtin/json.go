@@ -295,9 +295,8 @@ func (c *Call) structure(v Value) *document {
 func (c *Call) matches(v, pattern Value) string {
 	d := c.structure(pattern)
 	if d == nil {
-		refusal := Unsupported("@> and <@ with a contained array or object that is neither a constant nor built in place")
 		return Let(func(j ...string) string {
-			return Check(isContainer(j[1]), refusal.Code, refusal.Message,
+			return checkScalarPattern(j[1],
 				fmt.Sprintf("CASE WHEN NOT %s THEN %s = %s END", isContainer(j[0]), sorting.scalar(j[0]), sorting.scalar(j[1])))
 		}, v.SQL, pattern.SQL)
 	}
@@ -321,14 +320,24 @@ func (c *Call) matches(v, pattern Value) string {
 	return "(" + strings.Join(tests, " AND ") + ")"
 }
 
+// checkScalarPattern guards a test that takes a pattern of unknown structure for a scalar.
+func checkScalarPattern(pattern, test string) string {
+	refusal := Unsupported("@> and <@ with a contained array or object that is neither a constant nor built in place")
+	return Check(isContainer(pattern), refusal.Code, refusal.Message, test)
+}
+
 func (c *Call) hasElement(array, pattern Value) string {
 	elements := jsonItems(Expand("CASE WHEN starts_with($1, '[') THEN $1 END", array.SQL))
 	return Let(func(v ...string) string {
-		if c.structure(pattern) == nil {
+		isKnown := c.structure(pattern) != nil
+		if !isKnown {
 			pattern = Value{SQL: v[1], Type: pattern.Type}
 		}
 		results := Each(v[0], func(element string) string { return c.matches(Value{SQL: element, Type: types.JSONB}, pattern) })
-		return "list_contains(" + results + ", true)"
+		if isKnown {
+			return "list_contains(" + results + ", true)"
+		}
+		return checkScalarPattern(v[1], "list_contains("+results+", true)") // An empty array has no element to check it for.
 	}, elements, pattern.SQL)
 }
 

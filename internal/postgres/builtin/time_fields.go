@@ -145,12 +145,20 @@ func byUnit(emit func(c *Call, unit string, v Value) (string, error)) Emitter {
 
 			sql := "CASE"
 			var known []string
+			var failure error
 			for unit := range strings.FieldsSeq("second minute hour day week month quarter year") {
-				if branch, err := emit(c, unit, value); err == nil {
-					sql += fmt.Sprintf(" WHEN lower(%s) = '%s' THEN %s", v[0], unit, branch)
-					known = append(known, unit)
+				branch, err := emit(c, unit, value)
+				if err != nil {
+					failure = err
+					continue
 				}
+				sql += fmt.Sprintf(" WHEN lower(%s) = '%s' THEN %s", v[0], unit, branch)
+				known = append(known, unit)
 			}
+			if known == nil { // Another argument is at fault.
+				c.keep(Value{}, failure)
+			}
+
 			isOther := fmt.Sprintf("lower(%s) NOT IN ('%s') AND %s IS NOT NULL", v[0], strings.Join(known, "', '"), v[1])
 			return Check(isOther, sqlstate.FeatureNotSupported, "korvet does not support this unit unless it is a constant", sql+" END")
 		}, c.Args[0].SQL, c.Args[1].SQL), nil

@@ -65,3 +65,7 @@ SELECT sum(city) FROM trips
 -- comparing text with a number
 -- fails: 42883
 SELECT id FROM trips WHERE city = 1
+
+-- an unknown zone beside a unit from a column
+-- fails: 22023
+SELECT date_trunc(unit, started, 'Mars') FROM trips, (VALUES ('day'), ('hour')) AS units (unit)

@@ -74,3 +74,7 @@ SELECT id, context->>'at', context->'code', context->>'code' FROM visits ORDER B
 
 -- the elements of a list of objects
 SELECT id, sum((i->>'price')::numeric) FROM visits, jsonb_array_elements(items) i GROUP BY id ORDER BY id
+
+-- an empty array cannot be asked for an array from a column
+-- differs (What is refused): ends with 0A000, not rows
+SELECT '[]'::jsonb @> items FROM visits WHERE id = 2

@@ -143,13 +143,14 @@ func TestBusyBrokerSeesTrimsByOtherProcesses(t *testing.T) {
 	if _, err := kadm.NewClient(n.client).AlterTopicConfigs(t.Context(), alter, "t"); err != nil {
 		t.Fatal(err)
 	}
-	start(t, load(t, "--korvet.redis.uri="+redis.URI(), "--korvet.broker.enabled=false"))
+	worker := start(t, load(t, "--korvet.redis.uri="+redis.URI(), "--korvet.broker.enabled=false"))
 	var trimmed int64
 	redistest.Eventually(t, "the worker to trim", func() bool {
 		m := redis.Do("HGET", "korvet:storage:segments:{korvet:storage:local:t:0}", "start")
 		trimmed, _ = m.AsInt64() // DeleteRecords has set it
 		return trimmed > 2500
 	})
+	worker.Stop() // It trims in steps, and a further one would take the log start past the offset that is fetched.
 	from := earliest(t, leader)
 	if from < trimmed {
 		t.Errorf("the log starts at %d although the worker has trimmed to %d", from, trimmed)

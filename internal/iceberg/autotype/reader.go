@@ -40,14 +40,15 @@ type Remark struct {
 
 // Plan is a column's type, prepared for reading. It is never modified.
 type Plan struct {
-	column  *datafile.Column
-	fields  []Plan
-	leaves  int
-	member  string         // the name under which most objects have the field
-	exact   map[string]int // a struct's fields by the names of their members
-	folded  map[string]int // and the first field for each name in lower case
-	general *decode.Type   // reads the types that have no rule here
-	convert Conversion     // nil unless the field is declared
+	column   *datafile.Column
+	fields   []Plan
+	leaves   int
+	isNested bool
+	member   string         // the name under which most objects have the field
+	exact    map[string]int // a struct's fields by the names of their members
+	folded   map[string]int // and the first field for each name in lower case
+	general  *decode.Type   // reads the types that have no rule here
+	convert  Conversion     // nil unless the field is declared
 }
 
 // NewPlan prepares a column, which must not be modified afterwards. declared returns the conversion of a field that has a
@@ -56,6 +57,7 @@ func NewPlan(c *datafile.Column, declared func(*datafile.Column) Conversion) *Pl
 	p := &Plan{column: c, leaves: c.Leaves(), member: MemberNames(c)[0]}
 	for i := range c.Fields {
 		p.fields = append(p.fields, *NewPlan(&c.Fields[i], declared))
+		p.fields[i].isNested = true
 	}
 	if c.DeclaredType != "" {
 		p.convert = declared(c)
@@ -108,9 +110,8 @@ type Reader struct {
 	Arena *decode.Arena
 	// Remarks are those of the last Read. Beyond MaxRemarks, it keeps only one for each problem and field.
 	Remarks []Remark
-	// Altered collects the ids of the structs that have taken a member under another name than it has, and of the fields
-	// whose cell would not print as its value is written, such as 20 for "20". The caller empties it.
-	Altered []int
+	// Marks collects those of structs and nested fields. The caller empties it.
+	Marks []Mark
 
 	json      []byte
 	hasLoss   bool
@@ -180,12 +181,6 @@ func (r *Reader) add(remark Remark) {
 	}
 }
 
-func (r *Reader) noteAltered(p *Plan) {
-	if !slices.Contains(r.Altered, p.column.ID) {
-		r.Altered = append(r.Altered, p.column.ID)
-	}
-}
-
 func (r *Reader) lose(problem Problem, p *Plan, raw []byte, cell *datafile.Cell) {
 	*cell = datafile.Cell{Lost: true}
 	r.remark(problem, p, raw)
@@ -207,6 +202,7 @@ func (r *Reader) read(p *Plan, at int, cell *datafile.Cell) (end int) {
 	first, kind := r.json[at], p.column.Kind
 	switch {
 	case first == 'n':
+		r.mark(p, HasNull)
 		return at + len("null")
 	case p.convert != nil:
 		return r.readDeclared(p, at, cell)
@@ -220,6 +216,10 @@ func (r *Reader) read(p *Plan, at int, cell *datafile.Cell) (end int) {
 
 	_, end, plain := jsonscan.MemberValue(r.json, at)
 	raw := r.json[at:end]
+	if kind == datafile.Double && p.isNested {
+		r.mark(p, marksOfNumber(raw)) // Any other value gets a remark or the mark Altered.
+	}
+
 	switch {
 	case putCommon(p.column, raw, plain, cell):
 	case first == '{' || first == '[':
@@ -281,7 +281,7 @@ func (r *Reader) putScalar(p *Plan, v *scalar, raw []byte, cell *datafile.Cell) 
 	c := p.column
 	if c.Kind != datafile.String && !v.invalid {
 		if spelled, ok := v.unquoted(); ok && spelled.family == familyOf(c.Kind) {
-			r.noteAltered(p)
+			r.mark(p, Altered)
 			r.putRelated(p, &spelled, raw, cell)
 			return
 		}
@@ -323,7 +323,7 @@ func (r *Reader) putRelated(p *Plan, v *scalar, raw []byte, cell *datafile.Cell)
 	if v.isLong && n&needsDouble != 0 && p.column.Kind == datafile.Long {
 		// Files of version 0.8.0 have this cell, so it stays until the column is replaced.
 		*cell = datafile.Cell{Valid: true, Int: v.int}
-		r.noteAltered(p)
+		r.mark(p, Altered)
 		r.remark(Widens, p, raw)
 		return
 	}
@@ -391,12 +391,14 @@ func (r *Reader) putRespelled(p *Plan, m member, items []datafile.Cell) {
 	i, known := p.folded[Fold(string(m.name))]
 	switch {
 	case jsonscan.IsNull(raw):
+		r.mark(p, HasOtherNull)
 	case m.name == nil:
 		r.remark(Invalid, p, raw)
 	case !known || items[i].Valid || items[i].Lost:
+		r.mark(p, Altered)
 		r.add(Remark{Problem: Outgrown, Field: p.column.ID, JSON: raw, Path: Path{{Name: m.name}}})
 	default:
-		r.noteAltered(p)
+		r.mark(p, Altered)
 		r.readNested(&p.fields[i], Step{Name: m.name}, m.at, &items[i])
 	}
 }

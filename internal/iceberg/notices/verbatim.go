@@ -3,6 +3,7 @@ package notices
 import (
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
@@ -14,10 +15,9 @@ const VerbatimProperty = "korvet.verbatim"
 type Verbatim struct {
 	// InRecords has the nested columns whose JSON is in the raw value of every row.
 	InRecords []int `json:"in_records,omitempty"`
-	// InCells has the structs' fields that hold just what the records have under their names: each cell is that string,
-	// number or boolean, and is null only if the member is null or absent. Reading them is far faster. For a struct, only
-	// the part about nulls holds.
-	InCells []int `json:"in_cells,omitempty"`
+	// InCells has the marks of the nested columns and fields that have a cell for each value under their names, and lack
+	// none. Reading those is far faster.
+	InCells map[int]autotype.Marks `json:"in_cells,omitempty"`
 }
 
 // Verbatim returns what the table's counts prove. hasAllValues means that no raw value has been dropped.
@@ -32,20 +32,23 @@ func (t *Table) Verbatim(hasAllValues bool) (v Verbatim) {
 		doubtful[kind.Column] = doubtful[kind.Column] || !isSameText
 	}
 
+	// A row without its raw value is written again from its cells, which leave no marks.
+	var lost autotype.Marks
+	if !hasAllValues {
+		lost = autotype.HasNull | autotype.HasOtherNull | autotype.LongNumber
+	}
+
+	v.InCells = map[int]autotype.Marks{}
 	var visit func(c *datafile.Column)
 	visit = func(c *datafile.Column) {
-		if doubtful[c.ID] || t.Misfits.Altered[c.ID] || c.DeclaredType != "" || c.Undecided || len(c.Aliases) > 1 {
+		marks := t.Misfits.MarksOf(c.ID) | lost
+		if doubtful[c.ID] || marks&autotype.Altered != 0 || c.DeclaredType != "" || c.Undecided || len(c.Aliases) > 1 {
 			return
 		}
 
-		switch c.Kind {
-		case datafile.String, datafile.Long, datafile.Double, datafile.Bool:
-			v.InCells = append(v.InCells, c.ID)
-		case datafile.Struct:
-			v.InCells = append(v.InCells, c.ID)
-			for i := range c.Fields {
-				visit(&c.Fields[i])
-			}
+		v.InCells[c.ID] = marks
+		for i := 0; i < len(c.Fields) && c.Kind != datafile.Map; i++ {
+			visit(&c.Fields[i])
 		}
 	}
 

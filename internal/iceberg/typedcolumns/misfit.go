@@ -69,18 +69,26 @@ type Misfits struct {
 	// LastField is the highest id in the columns of the records that have leftovers or placeholders.
 	LastField int
 
-	// Altered has the ids from autotype.Reader.Altered. It is incomplete if IsUnchecked, which means that some of the records
-	// were read by an engine or an earlier version.
-	Altered     map[int]bool
+	// Marks has those of each field, by its id. They are incomplete if IsUnchecked, which means that some of the records were
+	// read by an engine or an earlier version.
+	Marks       []autotype.Marks
 	IsUnchecked bool
 }
 
-// MarkAltered adds an id to Altered.
-func (m *Misfits) MarkAltered(id int) {
-	if m.Altered == nil {
-		m.Altered = map[int]bool{}
+// Mark adds to a field's marks.
+func (m *Misfits) Mark(id int, marks autotype.Marks) {
+	if id >= len(m.Marks) {
+		m.Marks = append(m.Marks, make([]autotype.Marks, id+1-len(m.Marks))...)
 	}
-	m.Altered[id] = true
+	m.Marks[id] |= marks
+}
+
+// MarksOf returns a field's marks.
+func (m *Misfits) MarksOf(id int) (marks autotype.Marks) {
+	if id < len(m.Marks) {
+		marks = m.Marks[id]
+	}
+	return marks
 }
 
 // Count adds n values of one kind.
@@ -105,8 +113,8 @@ func (m *Misfits) Add(other *Misfits) {
 	for id, spellings := range other.Spelled {
 		m.CountSpelled(id, spellings)
 	}
-	for id := range other.Altered {
-		m.MarkAltered(id)
+	for id, marks := range other.Marks {
+		m.Mark(id, marks)
 	}
 	m.LastField = max(m.LastField, other.LastField)
 	m.IsUnchecked = m.IsUnchecked || other.IsUnchecked

@@ -185,7 +185,7 @@ func (s *Shredder) begin(size int) {
 	s.unfit = 0
 	s.reasons = [sources]Reason{}
 	s.forgetMisfits(0)
-	s.auto.reader.Altered = s.auto.reader.Altered[:0]
+	s.auto.reader.Marks = s.auto.reader.Marks[:0]
 	s.keyForm = 0
 	s.leftovers.found = false
 	s.leftovers.paths = s.leftovers.paths[:0]

@@ -122,8 +122,8 @@ func (s *Shredder) Count(t *Tally) {
 			t.Misfits.LastField = max(s.lastID, datafile.HeaderValueID)
 		}
 	}
-	for _, id := range s.auto.reader.Altered {
-		t.Misfits.MarkAltered(id)
+	for _, mark := range s.auto.reader.Marks {
+		t.Misfits.Mark(mark.Field, mark.Marks)
 	}
 	s.countHeld(&t.Misfits)
 }

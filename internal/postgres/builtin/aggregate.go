@@ -213,10 +213,9 @@ func (c *Call) sum() Value {
 			scale = v.widened.scale
 		}
 
-		// The sum loses the zeros that lie beyond the largest scale of its values.
-		total := "CAST(" + c.Clauses.call("sum", widest(v)) + " AS VARCHAR)"
-		trimmed := Expand(fmt.Sprintf("rtrim(left($1, strlen($1) - %d + $2), '.')", d.Scale), total, c.Clauses.call("max", scale))
-		return Value{SQL: trimmed, Type: v.Type.Unmodified()}
+		t := types.Fixed(types.MaxDigits, d.Scale)
+		total := &widened{Value{SQL: c.Clauses.call("sum", widest(v)), Type: t}, c.Clauses.call("max", scale)}
+		return Value{SQL: total.text(), Type: v.Type.Unmodified()}
 	}
 	return Value{SQL: c.sumTexts(), Type: Loosened(v.Type.Unmodified())}
 }

@@ -21,9 +21,11 @@ type Call struct {
 	// Rows is for Value.Rows.
 	Rows string
 
-	document *document // for Value.document
-	constant *string   // for Value.Constant
-	err      error     // the first of Apply and As
+	document   *document // for Value.document
+	widened    *widened  // for Value.widened
+	elementsOf *cell     // for Value.elementsOf
+	constant   *string   // for Value.Constant
+	err        error     // the first of Apply and As
 }
 
 // Expand puts the call's arguments into a template.
@@ -100,7 +102,7 @@ func (e *Env) Emit(f *Function, args []Value, clauses Clauses) (Value, error) {
 		if f.Kind == Set {
 			return Value{SQL: "CAST([] AS " + c.Result.DuckDB() + "[])", Type: c.Result}, nil
 		}
-		return Null(c.Result), nil
+		return c.null(), nil
 	}
 
 	sql, err := f.Emit(c)
@@ -108,7 +110,22 @@ func (e *Env) Emit(f *Function, args []Value, clauses Clauses) (Value, error) {
 	if c.err != nil {
 		return Value{}, c.err
 	}
-	return Value{SQL: "(" + sql + ")", Type: c.Result, Constant: c.constant, Rows: c.Rows, document: c.document}, err
+	return Value{
+		SQL: "(" + sql + ")", Type: c.Result, Constant: c.constant, Rows: c.Rows,
+		document: c.document, elementsOf: c.elementsOf, widened: c.widened,
+	}, err
+}
+
+// null returns the result of a strict function for the constant NULL. PostgreSQL computes its other constant operands first,
+// and so fails where one of those does.
+func (c *Call) null() Value {
+	null := Null(c.Result)
+	for _, arg := range c.Args {
+		if MayRaise(arg.SQL) && !tableAlias.MatchString(arg.SQL) && !IsRooted(arg.SQL) {
+			null = Value{SQL: "(CASE WHEN CAST(" + arg.SQL + " AS VARCHAR) = chr(0) THEN " + null.SQL + " END)", Type: c.Result}
+		}
+	}
+	return null
 }
 
 // newCall casts the arguments to the function's types.

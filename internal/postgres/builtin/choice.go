@@ -22,6 +22,40 @@ func (v Value) magnitude() Value {
 	return v
 }
 
+// text returns the decimal without the zeros that lie beyond its scale.
+func (w *widened) text() string {
+	const template = "CASE WHEN $2 = 0 THEN split_part($1, '.', 1) ELSE left($1, strlen($1) - %d + $2) END"
+	return Expand(fmt.Sprintf(template, w.decimal.Type.Decimal.Scale), NumericText(w.decimal), w.scale)
+}
+
+// widens applies an operator to the decimals of its operands, if one is widened and the other is too or has a fixed scale.
+// scale is a template for the result's scale, given theirs.
+func (c *Call) widens(operator, scale string) bool {
+	const maxBytes = 4 << 10 // The text of the result repeats the operands.
+	var decimals []Value
+	var scales []string
+	for _, arg := range c.Args {
+		decimals = append(decimals, arg.magnitude())
+		switch {
+		case IsVolatile(arg.SQL) || len(arg.SQL) > maxBytes && arg.widened == nil:
+			return false
+		case arg.widened != nil && len(arg.widened.scale) <= maxBytes:
+			scales = append(scales, arg.widened.scale)
+		case arg.Type.Decimal.IsFixed:
+			scales = append(scales, fmt.Sprintf("(CASE WHEN %s IS NOT NULL THEN %d END)", arg.SQL, arg.Type.Decimal.Scale))
+		default:
+			return false
+		}
+	}
+	if c.Args[0].widened == nil && c.Args[1].widened == nil {
+		return false
+	}
+
+	c.widened = &widened{c.Apply(operator, decimals...), Expand(scale, scales...)}
+	c.Result.Decimal = types.Decimal{IsBounded: true, Scale: c.widened.decimal.Type.Decimal.Scale}
+	return true
+}
+
 // Case returns the result after the first for the first condition that is true, and otherwise the first result.
 func (e *Env) Case(conditions []string, results []Value) (Value, error) {
 	return e.choose("CASE", results, func(branches []string) string {

@@ -60,6 +60,12 @@ func (e *Env) CommonKeys(values ...Value) ([]string, error) {
 		return nil, err
 	}
 
+	if common.Is(types.JSONB) {
+		if scalars, ok := e.scalars(unified); ok {
+			return e.CommonKeys(scalars...)
+		}
+	}
+
 	if common.Is(types.Numeric) {
 		numbers := make([]Value, len(values))
 		for i, v := range values {

@@ -48,6 +48,17 @@ func placePoint(digits, scale string) string {
 	}, "CAST("+digits+" AS VARCHAR)", scale)
 }
 
+// placeUnits is placePoint for a HUGEINT and a scale that is not negative. It is faster, since DuckDB is slow to trim a text.
+func placeUnits(units, scale string) string {
+	return bind(func(v ...string) string {
+		return Once("CAST(abs("+v[0]+") AS VARCHAR)", func(digits string) string {
+			return Expand(`CASE WHEN $1 < 0 THEN '-' ELSE '' END || CASE WHEN $2 = 0 THEN $3
+				WHEN strlen($3) > $2 THEN left($3, -$2) || '.' || right($3, $2) ELSE '0.' || repeat('0', $2 - strlen($3)) || $3 END`,
+				v[0], v[1], digits)
+		})
+	}, units, scale)
+}
+
 // scaled returns a number as a HUGEINT of units at a scale that is at least its own.
 func scaled(number, scale string) string {
 	return Expand(`CAST(`+digitsOf+` || repeat('0', $2 - `+scaleOf+`) AS HUGEINT)`, number, scale)
@@ -147,16 +158,19 @@ func orApproximate(isRounded bool, length, exact, float, scale string) string {
 	return fmt.Sprintf("CASE WHEN %s <= %d THEN %s ELSE %s END", length, types.MaxDigits, exact, printed)
 }
 
-// significant counts a number's digits from the first that is not zero.
-const significant = `length(ltrim(` + digitsOf + `, '-0'))`
+// significantDigits are those of a number from the first that is not zero, and significant counts them.
+const (
+	significantDigits = `CASE WHEN $1 >= '1' THEN ` + digitsOf + ` ELSE regexp_replace(` + digitsOf + `, '^[-0]+', '') END`
+	significant       = `strlen(` + significantDigits + `)`
+)
 
 // addNumbers applies +, - or %.
 func addNumbers(operator, a, b string, isRounded bool) string {
 	return Let(func(v ...string) string {
 		scale := fmt.Sprintf("greatest(%s, %s)", Expand(scaleOf, v[0]), Expand(scaleOf, v[1]))
 		return Let(func(w ...string) string {
-			exact := placePoint("("+scaled(w[0], w[2])+" "+operator+" "+scaled(w[1], w[2])+")", w[2])
-			length := Expand(`greatest(length(ltrim(split_part($1, '.', 1), '-0')), length(ltrim(split_part($2, '.', 1), '-0'))) + $3 + 1`, w...)
+			exact := placeUnits("("+scaled(w[0], w[2])+" "+operator+" "+scaled(w[1], w[2])+")", w[2])
+			length := Expand(`greatest(instr($1 || '.', '.'), instr($2 || '.', '.')) + $3`, w...)
 			return orApproximate(isRounded, length, exact, Expand(`CAST($1 AS DOUBLE) `+operator+` CAST($2 AS DOUBLE)`, w...), w[2])
 		}, v[0], v[1], scale)
 	}, a, b)
@@ -167,29 +181,35 @@ func multiplyNumbers(a, b string, isRounded bool) string {
 		scale := "(" + Expand(scaleOf, v[0]) + " + " + Expand(scaleOf, v[1]) + ")"
 		product := fmt.Sprintf("(CAST(%s AS HUGEINT) * CAST(%s AS HUGEINT))", Expand(digitsOf, v[0]), Expand(digitsOf, v[1]))
 		length := Expand(significant, v[0]) + " + " + Expand(significant, v[1])
-		return orApproximate(isRounded, length, placePoint(product, scale), Expand(`CAST($1 AS DOUBLE) * CAST($2 AS DOUBLE)`, v...), scale)
+		return orApproximate(isRounded, length, placeUnits(product, scale), Expand(`CAST($1 AS DOUBLE) * CAST($2 AS DOUBLE)`, v...), scale)
 	}, a, b)
 }
 
-// leadingGroup describes a number as PostgreSQL stores it, in groups of four digits: the position and the value of the
-// first group that is not zero.
-func leadingGroup(number string) string {
-	return Let(func(v ...string) string {
-		return Expand(`{'weight': CASE WHEN $1 = '' THEN 0 ELSE $2 >> 2 END, 'first': CAST('0' || left($1 || '000', ($2 & 3) + 1) AS INTEGER)}`,
-			Expand(`ltrim(`+digitsOf+`, '-0')`, v[0]), Expand(significant+` - `+scaleOf+` - 1 + 4000`, v[0]))
+// operand is SQL for the parts of a number that may be repeated.
+type operand struct{ text, digits, scale string }
+
+// withParts gives body the parts of a number. Its digits are the significant ones.
+func withParts(number string, body func(operand) string) string {
+	return Let(func(text ...string) string {
+		return bind(func(v ...string) string { return body(operand{text[0], v[0], v[1]}) },
+			Expand(significantDigits, text[0]), Expand(scaleOf, text[0]))
 	}, number)
 }
 
-func weightOf(group string) string {
-	return Expand(`CASE WHEN $1['first'] = 0 THEN 0 ELSE $1['weight'] - 1000 END`, group)
+// PostgreSQL stores a number in groups of four digits. weight is the position of the first group that is not zero, and
+// leadingGroup its value.
+func (o operand) weight() string {
+	return Expand(`CASE WHEN $1 = '' THEN 0 ELSE (strlen($1) - $2 - 1) >> 2 END`, o.digits, o.scale)
+}
+
+func (o operand) leadingGroup() string {
+	return Expand(`CAST(left($1 || '0000', ((strlen($1) - $2 - 1) & 3) + 1) AS INTEGER)`, o.digits, o.scale)
 }
 
 // quotientScale is the scale that PostgreSQL gives a quotient, so that it has at least 16 significant digits.
-func quotientScale(a, b string) string {
-	return Let(func(g ...string) string {
-		weight := Expand(`$1 - $2 - CASE WHEN $3['first'] <= $4['first'] THEN 1 ELSE 0 END`, weightOf(g[0]), weightOf(g[1]), g[0], g[1])
-		return fmt.Sprintf("greatest(16 - 4 * %s, %s, %s)", weight, Expand(scaleOf, a), Expand(scaleOf, b))
-	}, leadingGroup(a), leadingGroup(b))
+func quotientScale(a, b operand) string {
+	return fmt.Sprintf("greatest(16 - 4 * (%s - %s - CAST(%s <= %s AS INTEGER)), %s, %s)",
+		a.weight(), b.weight(), a.leadingGroup(), b.leadingGroup(), a.scale, b.scale)
 }
 
 func checkDivisor(isZero, body string) string {
@@ -198,20 +218,26 @@ func checkDivisor(isZero, body string) string {
 
 const isZeroNumber = `ltrim($2, '0.') = '' AND $1 IS NOT NULL`
 
-func divideNumbers(a, b string) string {
+func divideNumbers(dividend, divisor string) string {
 	return Let(func(v ...string) string {
-		return checkDivisor(Expand(isZeroNumber, v...), Let(func(scale ...string) string {
-			shift := fmt.Sprintf("%s - %s + %s", scale[0], Expand(scaleOf, v[0]), Expand(scaleOf, v[1]))
-			dividend := Expand(`ltrim(`+digitsOf+`, '-0') || repeat('0', $2)`, v[0], shift)
-			divisor := Expand(`'0' || ltrim(`+digitsOf+`, '-0')`, v[1])
-			return Let(func(d ...string) string {
-				digits := Expand(`CASE WHEN starts_with($3, '-') <> starts_with($4, '-') THEN '-' ELSE '' END ||
-					CAST((CAST('0' || $1 AS HUGEINT) + (CAST($2 AS HUGEINT) >> 1)) // CAST($2 AS HUGEINT) AS VARCHAR)`, d[0], d[1], v[0], v[1])
-				return orApproximate(true, Expand(`greatest(length($1), length($2))`, d...), placePoint(digits, scale[0]),
-					Expand(`CAST($1 AS DOUBLE) / CAST($2 AS DOUBLE)`, v...), scale[0])
-			}, dividend, divisor)
-		}, quotientScale(v[0], v[1])))
-	}, a, b)
+		return withParts(v[0], func(a operand) string {
+			return withParts(v[1], func(b operand) string {
+				quotient := Once(quotientScale(a, b), func(scale string) string { return divideAt(scale, a, b) })
+				return checkDivisor(b.digits+" = '' AND "+a.digits+" IS NOT NULL", quotient)
+			})
+		})
+	}, dividend, divisor)
+}
+
+// divideAt rounds a quotient to a scale.
+func divideAt(scale string, a, b operand) string {
+	zeros := fmt.Sprintf("(%s - %s + %s)", scale, a.scale, b.scale)
+	length := fmt.Sprintf("greatest(strlen(%s) + %s, strlen(%s))", a.digits, zeros, b.digits)
+	units := Once("CAST('0' || "+b.digits+" AS HUGEINT)", func(divisor string) string {
+		return fmt.Sprintf("(CAST('0' || %s || repeat('0', %s) AS HUGEINT) + (%s >> 1)) // %[3]s * "+
+			"CASE WHEN starts_with(%s, '-') = starts_with(%s, '-') THEN 1 ELSE -1 END", a.digits, zeros, divisor, a.text, b.text)
+	})
+	return orApproximate(true, length, placeUnits(units, scale), Expand(`CAST($1 AS DOUBLE) / CAST($2 AS DOUBLE)`, a.text, b.text), scale)
 }
 
 var specialNumber = regexp.MustCompile(`(?i)^\s*(nan|[-+]?inf(inity)?)\s*$`)

@@ -18,9 +18,10 @@ type document struct {
 	root   string
 	column *NestedColumn
 	steps  []string
+	cell   cell // of a column, with the same value; it may have no shape
 
-	// original is set only for the text that ->> has returned. It is a column's field that a cast of the text would give too.
-	original *Value
+	// originals are set only for the text that ->> has returned. They are the same number or boolean in a column's cell.
+	originals []Value
 
 	// The value has been built from parts, if kind is '{' or '['.
 	kind  byte
@@ -38,17 +39,25 @@ type NestedColumn struct {
 
 	Record string // SQL for the bytes of the record's value, or "" if no record has the column's JSON
 	Field  string // of that value
+	// HasTwin means that another column has a field whose name differs only in case.
+	HasTwin bool
 	// HasSchemas means that some records have a schema, and may be no JSON, or have an envelope.
 	HasSchemas bool
 	// IsInRecords means that no row needs its cell, which may lack values that do not fit its type.
 	IsInRecords bool
-	// Verbatim returns the struct's field at some keys, if it is known to hold just what the records' JSON has there. One
-	// of the type jsonb is only NULL in the right rows. Verbatim is set if Record is.
-	Verbatim func(keys []string) (_ Value, ok bool)
+	Shape       *Shape // nil if the cells prove nothing
 }
 
 // Value returns the column as jsonb.
-func (n *NestedColumn) Value() Value { return (&document{column: n}).value(types.JSONB) }
+func (n *NestedColumn) Value() Value {
+	d := &document{column: n}
+	if n.Shape != nil {
+		shape := *n.Shape
+		shape.MayBeNull = false // A field that is null makes its column NULL.
+		d.cell = cell{n.Cell, &shape}
+	}
+	return d.value(types.JSONB)
+}
 
 // at returns the value one step below another.
 func (v Value) at(step string) Value {
@@ -57,6 +66,7 @@ func (v Value) at(step string) Value {
 		below = *d
 	}
 	below.steps = append(slices.Clip(below.steps), step)
+	below.cell = below.cell.at(step)
 	return below.value(v.Type)
 }
 
@@ -71,15 +81,19 @@ func (v Value) text() string {
 func (d *document) value(t types.Type) Value {
 	v := Value{Type: t, document: d}
 	switch {
+	case d.cell.hasText() && !d.cell.MayBeNull:
+		v.SQL = d.cell.json()
+		return v
 	case d.column != nil:
 		v.SQL = d.column.read(d.steps)
-		if field, ok := v.field(); ok && d.column.Record != "" && !field.Type.Is(types.Float8) {
-			v.SQL = fmt.Sprintf("coalesce(CAST(to_json(%s) AS VARCHAR), %s)", field.SQL, v.SQL)
-		}
 	case t.Is(types.JSON):
 		v.SQL = follow(d.root, stepList(d.steps))
 	default:
 		v.SQL = lookUp(d.root, d.steps)
+	}
+
+	if d.cell.hasText() {
+		v.SQL = "coalesce(" + d.cell.json() + ", " + v.SQL + ")"
 	}
 	return v
 }
@@ -157,8 +171,12 @@ func (n *NestedColumn) read(steps []string) string {
 	name := quoteKey(n.Field)
 	respelled := fmt.Sprintf("regexp_replace(ltrim($1, chr(65279) || %s), %s, %s)",
 		jsonSpaces, Quote(`(?i)`+regexp.QuoteMeta(name)+`\s*:`), Quote(strings.ReplaceAll(name, `\`, `\\`)+":"))
-	record := Expand("CASE WHEN NOT contains($1, "+Quote(name)+") THEN "+respelled+" WHEN starts_with($1, '{') THEN $1 "+
-		"ELSE ltrim($1, chr(65279) || "+jsonSpaces+") END", "decode("+n.Record+", 'replace')")
+	otherCase := "WHEN NOT contains($1, " + Quote(name) + ") THEN " + respelled
+	if n.HasTwin {
+		otherCase = ""
+	}
+	record := Expand("CASE "+otherCase+" WHEN starts_with($1, '{') THEN $1 ELSE ltrim($1, chr(65279) || "+jsonSpaces+") END",
+		"decode("+n.Record+", 'replace')")
 
 	fromRecord := lookUp(record, slices.Concat([]string{keyStep + n.Field}, steps))
 	hasJSON := "octet_length(" + n.Record + ") > 0" // A value that has been dropped is empty.
@@ -195,39 +213,19 @@ func (n *NestedColumn) parentOf(steps []string) string {
 	return cell
 }
 
-// field returns the field of a column's cell that has the same text, number or boolean as a jsonb, if there is one. It is
-// NULL also where the jsonb is null.
-func (v Value) field() (_ Value, ok bool) {
-	d := v.document
-	if d == nil || d.column == nil || slices.ContainsFunc(d.steps, func(step string) bool { return step[:1] == indexStep }) {
-		return Value{}, false
-	}
-
-	if d.column.Record == "" {
-		cell, t, rest := d.column.descend(d.steps)
-		plain, isPlain := map[string]types.Type{
-			"VARCHAR": types.Text, "INTEGER": types.Int4, "BIGINT": types.Int8, "BOOLEAN": types.Bool, "DOUBLE": types.Float8,
-		}[t.Name]
-		return Value{SQL: cell, Type: plain}, isPlain && len(rest) == 0
-	}
-
-	keys := make([]string, len(d.steps))
-	for i, step := range d.steps {
-		keys[i] = step[1:]
-	}
-	field, ok := d.column.Verbatim(keys)
-	return field, ok && !field.Type.Is(types.JSONB)
-}
-
-// originalFor returns the field that a text was read from, if a cast of that gives the same as a cast of the text.
+// originalFor returns the cell that a text was read from, if a cast of that gives the same as a cast of the text.
 func (v Value) originalFor(to types.Type) (_ Value, ok bool) {
-	if v.document == nil || v.document.original == nil {
+	if v.document == nil {
 		return Value{}, false
 	}
 
-	original := *v.document.original
-	widens := original.Type.Is(types.Int4, types.Int8) && to.Is(types.Int2, types.Int4, types.Int8, types.Numeric, types.Float8)
-	return original, widens || original.Type.Is(to)
+	for _, original := range v.document.originals {
+		widens := original.Type.Is(types.Int4, types.Int8) && to.Is(types.Int2, types.Int4, types.Int8, types.Numeric, types.Float8)
+		if widens || original.Type.Is(to) {
+			return original, true
+		}
+	}
+	return Value{}, false
 }
 
 // isScalar reports whether a json or a jsonb is known to be no array and no object.
@@ -235,29 +233,21 @@ func (v Value) isScalar() bool {
 	if v.Constant != nil {
 		return !strings.ContainsAny(*v.Constant, "[{")
 	}
+	if c, isKnown := v.known(); isKnown && !c.Type.Is(types.JSONB) {
+		return true
+	}
 	if v.document == nil || v.document.column == nil {
 		return false
 	}
-	if _, hasField := v.field(); hasField {
-		return true
-	}
 
-	// A field of mixed kinds is text.
 	_, t, rest := v.document.column.descend(v.document.steps)
-	return len(rest) == 0 && len(t.Children) == 0 && (t.Name != "VARCHAR" || v.document.column.Record == "")
+	return len(rest) == 0 && len(t.Children) == 0 && v.document.column.Record == ""
 }
 
 // Presence returns SQL that is NULL where a value is, and that may be cheaper.
 func Presence(v Value) string {
-	d := v.document
-	if d == nil || d.column == nil || len(d.steps) > 0 {
-		return v.magnitude().SQL
+	if c, isKnown := v.known(); isKnown && !c.MayBeNull {
+		return c.sql
 	}
-
-	if d.column.IsInRecords {
-		if _, hasSameNulls := d.column.Verbatim(nil); !hasSameNulls {
-			return v.SQL
-		}
-	}
-	return d.column.Cell
+	return v.magnitude().SQL
 }

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -61,6 +62,9 @@ func jsonCasts() []CastEntry {
 			return c.Expand(mismatch(c, "$1 IN ('true', 'false')", "$1 = 'true'")), nil
 		}},
 		{"jsonb", "int2 int4 int8 float4 float8 numeric", Explicit, func(c *Call) (string, error) {
+			if scalars, ok := c.scalars(c.Args); ok && scalars[0].Type.Category == 'N' {
+				return c.Return(c.As(c.As(scalars[0], types.Numeric), c.Result))
+			}
 			number := Expand(mismatch(c, `regexp_matches($1, '^[-\d]')`, "$1"), c.Args[0].SQL)
 			return c.As(Value{SQL: plainJSONNumber(number), Type: types.Numeric}, c.Result).SQL, nil
 		}},
@@ -116,9 +120,17 @@ func jsonReaders() (entries []Entry) {
 
 			{name + "_typeof(T) text", func(c *Call) (string, error) { return Expand(jsonTypeOf, c.Args[0].text()), nil }},
 			{name + "_array_length(T) int4", func(c *Call) (string, error) {
+				if array, ok := c.Args[0].known(); ok && array.IsArray && !array.MayBeNull {
+					return "CAST(len(" + array.sql + ") AS INTEGER)", nil
+				}
 				return "CAST(json_array_length(" + needing('[', c.Args[0]) + ") AS INTEGER)", nil
 			}},
-			{"set " + name + "_array_elements(T) (value T)", func(c *Call) (string, error) { return jsonElements(c.Args[0]), nil }},
+			{"set " + name + "_array_elements(T) (value T)", func(c *Call) (string, error) {
+				if array, ok := c.Args[0].known(); ok && array.IsArray && array.hasText() && !array.MayBeNull && !array.Element.MayBeNull {
+					c.elementsOf = &array
+				}
+				return jsonElements(c.Args[0]), nil
+			}},
 			{"set " + name + "_array_elements_text(T) (value text)", func(c *Call) (string, error) {
 				return Each(jsonElements(c.Args[0]), func(element string) string { return jsonText(Value{SQL: element, Type: c.Args[0].Type}) }), nil
 			}},
@@ -162,7 +174,7 @@ func stepping(kind string) Emitter {
 		v := c.Args[0]
 		for _, step := range c.Args[1:] {
 			// In jsonb, a scalar counts as an array of one for ->.
-			if kind == indexStep && v.Type.Is(types.JSONB) {
+			if known, isKnown := v.known(); kind == indexStep && v.Type.Is(types.JSONB) && (!isKnown || !known.IsArray || known.MayBeNull) {
 				v = Value{SQL: Expand("CASE WHEN "+isContainer("$1")+" THEN $1 ELSE '[' || $1 || ']' END", v.SQL), Type: v.Type}
 			}
 
@@ -210,14 +222,17 @@ func asText(find Emitter) Emitter {
 		c.Result = types.Text
 		c.document = nil
 
-		field, hasField := found.field()
-		if hasField {
-			c.document = &document{original: &field}
+		if cell, isKnown := found.known(); isKnown && cell.Type.Is(types.Float8) { // A jsonb has no -0.
+			c.document = &document{originals: []Value{{SQL: "(" + cell.sql + " + 0e0)", Type: types.Float8}}}
 		}
-		if hasField && !field.Type.Is(types.Float8) { // A double has forgotten its digits.
-			return c.As(field, types.Text).SQL, err
+
+		scalar, isScalar := c.scalar(found)
+		if !isScalar {
+			return jsonText(found), err
 		}
-		return jsonText(found), err
+		c.document = cmp.Or(c.document, &document{})
+		c.document.originals = append(c.document.originals, scalar)
+		return c.As(scalar, types.Text).SQL, err
 	}
 }
 
@@ -228,7 +243,12 @@ func needing(bracket byte, v Value) string {
 		"'the JSON value must be "+expected+", and its type is ' || "+jsonTypeOf, "$1"), v.text())
 }
 
-func jsonElements(array Value) string { return jsonItems(needing('[', array)) }
+func jsonElements(array Value) string {
+	if c, isKnown := array.known(); isKnown && c.IsArray && c.hasText() && !c.MayBeNull {
+		return c.elements()
+	}
+	return jsonItems(needing('[', array))
+}
 
 // jsonMembers lists the keys and values of an object as records. Those of a jsonb are in its order, each key once.
 func jsonMembers(object Value) string {
@@ -249,6 +269,11 @@ const jsonKeys = `CASE WHEN starts_with($1, '{') THEN json_keys($1) ELSE list_tr
 	lambda element: json_type(element) = 'VARCHAR'), lambda element: json_extract_string(element, '$')) END`
 
 func hasKey(c *Call) (string, error) {
+	if object, isKnown := c.Args[0].known(); isKnown && object.IsObject && !object.MayBeNull && c.Args[1].Constant != nil {
+		if member := object.at(keyStep + *c.Args[1].Constant); member.Shape != nil && !member.MayBeNull {
+			return fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN %s IS NOT NULL END", object.sql, member.sql), nil
+		}
+	}
 	return fmt.Sprintf("list_contains(%s, %s)", Expand(jsonKeys, c.Args[0].SQL), c.Args[1].SQL), nil
 }
 
@@ -295,6 +320,12 @@ func (c *Call) structure(v Value) *document {
 func (c *Call) matches(v, pattern Value) string {
 	d := c.structure(pattern)
 	if d == nil {
+		one, isScalar := c.scalar(v)
+		other, isOtherScalar := c.scalar(pattern)
+		if isScalar && isOtherScalar && pattern.Constant != nil && one.Type.Category == other.Type.Category {
+			return c.Apply("=", one, other).SQL
+		}
+
 		return Let(func(j ...string) string {
 			return checkScalarPattern(j[1],
 				fmt.Sprintf("CASE WHEN NOT %s THEN %s = %s END", isContainer(j[0]), sorting.scalar(j[0]), sorting.scalar(j[1])))
@@ -303,7 +334,9 @@ func (c *Call) matches(v, pattern Value) string {
 
 	// A key that is found implies an object.
 	var tests []string
-	if d.kind == '[' || len(d.parts) == 0 {
+	if known, isKnown := v.known(); isKnown && known.IsArray && d.kind == '[' {
+		tests = append(tests, known.sql+" IS NOT NULL")
+	} else if d.kind == '[' || len(d.parts) == 0 {
 		tests = append(tests, fmt.Sprintf("starts_with(%s, '%c')", v.SQL, d.kind))
 	}
 	for i, part := range d.parts {
@@ -327,6 +360,17 @@ func checkScalarPattern(pattern, test string) string {
 }
 
 func (c *Call) hasElement(array, pattern Value) string {
+	// The cells will do if the test reads nothing else of the elements.
+	if known, isKnown := array.known(); isKnown && known.IsArray && known.Element != nil && pattern.Constant != nil {
+		const unknown = "unknown_element"
+		results := Each(known.sql, func(element string) string {
+			return c.matches((&document{root: unknown, cell: cell{element, known.Element}}).value(types.JSONB), pattern)
+		})
+		if !strings.Contains(results, unknown) {
+			return "list_contains(" + results + ", true)"
+		}
+	}
+
 	elements := jsonItems(Expand("CASE WHEN starts_with($1, '[') THEN $1 END", array.SQL))
 	return Let(func(v ...string) string {
 		isKnown := c.structure(pattern) != nil

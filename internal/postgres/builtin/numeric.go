@@ -42,7 +42,7 @@ func numerics() []Entry {
 		{"width_bucket(numeric, numeric, numeric, int4) int4", widthBucket},
 
 		{"sqrt(numeric) numeric", byFloats("sqrt", func(_ string, v ...string) string {
-			return leastScale("15 - 2 * "+weightOf(leadingGroup(v[0])), v...)
+			return leastScale("15 - 2 * "+withParts(v[0], operand.weight), v...)
 		})},
 		{"exp(numeric) numeric", byFloats("exp", func(_ string, v ...string) string {
 			return leastScale(Expand(`16 - CAST(trunc(CAST($1 AS DOUBLE) * 0.434294481903252e0) AS INTEGER)`, v...), v...)
@@ -98,6 +98,9 @@ func addNumerics(operator string) Emitter {
 	return func(c *Call) (string, error) {
 		a := c.Args[0].Type.Decimal
 		b := c.Args[1].Type.Decimal
+		if operator != "%" && c.widens(operator, "CASE WHEN $1 >= $2 THEN $1 WHEN $1 < $2 THEN $2 END") {
+			return c.widened.text(), nil
+		}
 		if !a.IsFixed || !b.IsFixed {
 			return onTexts(func(v ...string) string {
 				if operator != "%" {
@@ -122,6 +125,9 @@ func addNumerics(operator string) Emitter {
 func multiplyNumerics(c *Call) (string, error) {
 	a := c.Args[0].Type.Decimal
 	b := c.Args[1].Type.Decimal
+	if a.Scale+b.Scale <= maxFixedScale && c.widens("*", "$1 + $2") {
+		return c.widened.text(), nil
+	}
 	if !a.IsFixed || !b.IsFixed || a.Scale+b.Scale > maxFixedScale {
 		return onTexts(func(v ...string) string { return multiplyNumbers(v[0], v[1], c.hasRoundedArg()) })(c)
 	}

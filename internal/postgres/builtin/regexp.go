@@ -56,8 +56,7 @@ func matches(flags string) Emitter {
 		if err != nil {
 			return "", err
 		}
-		e, err := translateRegexp(pattern, flags, true)
-		return fmt.Sprintf("regexp_matches(%s, %s)", c.subject(e, c.Args[0].SQL), c.Quote(e.source)), err
+		return c.test(c.Args[0].SQL, pattern, flags)
 	}
 }
 

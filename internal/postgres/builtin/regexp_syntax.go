@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -24,6 +25,8 @@ type expression struct {
 	hasEdges bool
 	// hasChoice reports that it has alternatives, which the tree may not show.
 	hasChoice bool
+	// reference is the group that each referenceMark refers back to, or 0 if there is none.
+	reference int
 }
 
 // regexpOptions are set by flags, or by the start of a pattern.
@@ -57,6 +60,7 @@ func (o *regexpOptions) set(flags string) error {
 var (
 	embeddedOptions = regexp.MustCompile(`^\(\?([a-z]+)\)`)
 	quantifier      = regexp.MustCompile(`^(?:[*+?]|\{(\d+)(?:,(\d*))?\})\??`)
+	referenceNumber = regexp.MustCompile(`^[1-9]\d*`)
 	namedClass      = regexp.MustCompile(`^\[:(\w+):\]`)
 	characterCode   = regexp.MustCompile(`^(?:x([[:xdigit:]]+)|u([[:xdigit:]]{4})|U([[:xdigit:]]{8}))`)
 )
@@ -94,9 +98,30 @@ var classes = map[string]string{
 	"alnum": wordCharacters, "word": wordCharacters + "_", "digit": `0-9`, "xdigit": `0-9A-Fa-f`,
 	"blank": ` \t`, "ascii": `\x00-\x7f`, "cntrl": `\x00-\x1f\x7f-\x9f`,
 	"space": `\t-\r \x{1680}\x{2000}-\x{2006}\x{2008}-\x{200a}\x{2028}\x{2029}\x{205f}\x{3000}`,
-	"punct": `\pP\pS\p{No}\p{Cf}\x{a0}\x{2007}\x{202f}\x{300}-\x{344}\x{fe00}-\x{fe0f}`,
 	"print": `\pL\pM\pN\pP\pS\p{Zs}\p{Cf}\p{Co}`,
+	"graph": `\pL\pM\pN\pP\pS\p{Cf}\p{Co}\x{a0}\x{2007}\x{202f}`,
 }
+
+// punctuation has the visible characters that are in no word. RE2 cannot subtract a class from another.
+var punctuation = sync.OnceValue(func() string {
+	parsed, _ := syntax.Parse("[^"+wordCharacters+"]", syntax.Perl) // The class is valid.
+	isVisible := regexp.MustCompile("[" + classes["graph"] + "]")
+
+	var members strings.Builder
+	for bounds := range slices.Chunk(parsed.Rune, 2) {
+		for first := bounds[0]; first <= bounds[1]; first++ {
+			end := first
+			for end <= bounds[1] && utf8.ValidRune(end) && isVisible.MatchString(string(end)) {
+				end++
+			}
+			if end > first {
+				members.WriteString(regexpRune(first) + "-" + regexpRune(end-1))
+			}
+			first = end
+		}
+	}
+	return members.String()
+})
 
 var classEscapes = map[rune]string{'d': "digit", 's': "space", 'w': "word"}
 
@@ -283,6 +308,9 @@ func (r *regexpReader) atom() string {
 		return r.literal(char)
 	}
 
+	if number := referenceNumber.FindString(r.rest); number != "" {
+		return r.backReference(number)
+	}
 	for letter, name := range classEscapes {
 		if r.skip(string(letter)) {
 			return "[" + classes[name] + "]"
@@ -292,6 +320,16 @@ func (r *regexpReader) atom() string {
 		}
 	}
 	return r.literal(r.escape())
+}
+
+func (r *regexpReader) backReference(number string) string {
+	r.skip(number)
+	group := atoi(number)
+	if !r.isTest || r.ignoresCase || len(number) > 1 || (r.reference != 0 && r.reference != group) {
+		r.fail(errReference)
+	}
+	r.reference = group
+	return referenceMark
 }
 
 // escape returns the character for what follows a backslash.
@@ -311,7 +349,7 @@ func (r *regexpReader) escape() rune {
 	}
 	switch {
 	case char >= '0' && char <= '9':
-		r.fail(Unsupported("back references and octal escapes in regular expressions"))
+		r.fail(Unsupported("octal escapes in regular expressions"))
 	case regexpRune(char) == string(char), char >= utf8.RuneSelf:
 		r.fail(errRegexp(`invalid escape \ sequence`))
 	}
@@ -387,6 +425,9 @@ func (r *regexpReader) otherCases(first, last rune) string {
 }
 
 func (r *regexpReader) class() (members string, isComplement bool) {
+	if r.skip("[:punct:]") {
+		return punctuation(), false
+	}
 	if match := namedClass.FindStringSubmatch(r.rest); match != nil && classes[match[1]] != "" {
 		r.skip(match[0])
 		if r.ignoresCase && (match[1] == "upper" || match[1] == "lower") {

@@ -31,8 +31,9 @@ type Value struct {
 	// Rows is a table with one column that has the elements of a set. It is "" if there is no faster way than to unnest SQL.
 	Rows string
 
-	document *document // of a json or jsonb, if more is known than its text
-	widened  *widened  // of a numeric, if it has a faster form
+	document   *document // of a json or jsonb, if more is known than its text
+	elementsOf *cell     // the array that a set has the elements of, if their cells have their JSON
+	widened    *widened  // of a numeric, if it has a faster form
 }
 
 // Null returns NULL of a type.

@@ -44,39 +44,26 @@ func (r *Reading) topicTable(schema, name string) (*compile.Relation, error) {
 				return builtin.Stored(cell, t), nil
 			}
 
-			nested := &builtin.NestedColumn{Cell: cell, Type: duckDBType(field.Type)}
+			nested := &builtin.NestedColumn{Cell: cell, Type: duckDBType(field.Type), Shape: shapeOfCells(field.Type)}
 			index := slices.IndexFunc(typed, func(c typedcolumns.Column) bool { return c.ID == field.ID })
 			if index >= 0 && typed[index].HoldsJSONMember() && record != "" {
+				own := &typed[index]
 				nested.Record = alias + "." + sqltext.Identifier(record)
-				nested.Field = typed[index].Field
-				nested.HasSchemas = typed[index].HasSchemas()
+				nested.Field = own.Field
+				nested.HasTwin = slices.ContainsFunc(typed, func(c typedcolumns.Column) bool {
+					return c.Source == own.Source && c.Field != own.Field && autotype.Fold(c.Field) == autotype.Fold(own.Field)
+				})
+				nested.HasSchemas = own.HasSchemas()
 				nested.IsInRecords = slices.Contains(verbatim.InRecords, field.ID)
-				nested.Verbatim = func(keys []string) (builtin.Value, bool) {
-					value, id := fieldAt(&typed[index].Column, cell, keys)
-					stored, _ := table.Stored.Schema.FindTypeByID(id)
-					if !slices.Contains(verbatim.InCells, id) {
-						return builtin.Value{}, false
-					}
-					return builtin.Value{SQL: value, Type: typeOf(stored)}, true
+				nested.Shape = nil
+				if !nested.HasTwin { // Each may have cells from the other's name.
+					nested.Shape = shapeOfRecords(&own.Column, verbatim.InCells)
 				}
 			}
 			return nested.Value(), nil
 		}})
 	}
 	return relation, nil
-}
-
-// fieldAt returns the part of a cell that records fill from the member at some keys, and its id, which is -1 if there is none.
-func fieldAt(field *datafile.Column, cell string, keys []string) (sql string, id int) {
-	for _, key := range keys {
-		index := slices.IndexFunc(field.Fields, func(f datafile.Column) bool { return slices.Contains(autotype.MemberNames(&f), key) })
-		if index < 0 {
-			return "", -1
-		}
-		field = &field.Fields[index]
-		cell = "struct_extract(" + cell + ", " + builtin.Quote(field.Name) + ")"
-	}
-	return cell, field.ID
 }
 
 // load reads a table once for a statement, however often that names it.

@@ -16,6 +16,9 @@ type rowSet struct {
 	builtin.Value        // Its SQL is a list of values of its type.
 	function      string // names the table
 	column        string // names a scalar result that the function has a name for, or is ""
+
+	// read returns what an element of the list stands for. It is set by functionTable, which may also choose another list.
+	read func(element string) builtin.Value
 }
 
 // functionTable compiles one or more functions in FROM. The rows of several stand side by side.
@@ -30,6 +33,9 @@ func (c *compiler) functionTable(p place, node *ast.RangeFunction) (*fromItem, e
 			return nil, c.at(err, locationOf(parts[0]))
 		}
 		sets = append(sets, more...)
+	}
+	for i := range sets {
+		sets[i].SQL, sets[i].read = sets[i].Unnested()
 	}
 
 	alias := c.newAlias()
@@ -55,7 +61,7 @@ func (c *compiler) functionTable(p place, node *ast.RangeFunction) (*fromItem, e
 func functionSource(node *ast.RangeFunction, sets []rowSet, read func(index int) string) *source {
 	table := &source{name: sets[0].function}
 	for i, set := range sets {
-		value := builtin.Value{SQL: read(i), Type: set.Type}
+		value := set.read(read(i))
 		for j, field := range set.Type.Fields {
 			table.columns = append(table.columns, &column{field.Name, value.Field(j)})
 		}
@@ -145,7 +151,7 @@ func (c *compiler) rowSets(s *scope, node *ast.Node, definitions []*ast.Node) (s
 		if err != nil {
 			return nil, err
 		}
-		sets = append(sets, rowSet{v, columnName(node), f.Column})
+		sets = append(sets, rowSet{Value: v, function: columnName(node), column: f.Column})
 	}
 	return sets, nil
 }

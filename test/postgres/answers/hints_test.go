@@ -144,7 +144,7 @@ func (s source) scannedTime() (text, template string) {
 func (s source) regexp(depth int) string {
 	var pattern string
 	for range 1 + s.IntN(3) {
-		atom := s.oneOf(`a|a|b|b|c|ab|.|.|\d|\w|\s|\W|\S|[ab]|[^a]|[a-c]|[[:alpha:]]|[[:upper:]]|[^\d,]|[\w.]| |,|\.|é`)
+		atom := s.oneOf(`a|a|b|b|c|ab|.|.|\d|\w|\s|\W|\S|[ab]|[^a]|[a-c]|[[:alpha:]]|[[:upper:]]|[[:punct:]]|[[:graph:]]|[^\d,]|[\w.]| |,|\.|é`)
 		if depth > 0 && s.onceIn(3) {
 			atom = s.oneOf("(|(|(?:") + s.regexp(depth-1) + ")"
 		}
@@ -153,6 +153,12 @@ func (s source) regexp(depth int) string {
 
 	if s.onceIn(6) {
 		return pattern + "|" + s.regexp(0)
+	}
+	if depth == 2 && s.onceIn(8) {
+		return s.oneOf("^(?=|^(?!") + s.regexp(1) + ")" + pattern
+	}
+	if depth == 2 && s.onceIn(8) {
+		return s.oneOf(`(a)|(.)|(\w)|([ab])|^(\d)`) + s.oneOf(`||.*|b?`) + s.oneOf(`\1|\1+|(?:\1,)?`) + pattern
 	}
 	if depth == 2 {
 		return s.oneOf(`||||||^|^|\y|\m|(?i)`) + pattern + s.oneOf(`||||||$|$|\y|\M`)

@@ -33,21 +33,26 @@ func read(t *testing.T, path string) string {
 
 func tableFile(name string) string { return filepath.Join("testdata", "tables", name) }
 
-// startKorvet returns the connection string of a broker that has the tables.
-func startKorvet(t *testing.T) string {
+// startBroker returns a broker's connection string, and a function that runs korvet's commands on it.
+func startBroker(t *testing.T) (url string, korvet func(args ...string)) {
 	port := redistest.FreePort(t)
 	broker := harness.StartProduction(t, harness.Profile{FileTier: true, Args: []string{
 		"--korvet.sql.enabled=true", "--korvet.sql.duckdb-dir=" + harness.InstalledDuckDB(t),
 		"--korvet.postgres.host=127.0.0.1", fmt.Sprint("--korvet.postgres.port=", port),
 	}}).Brokers[0]
 
-	korvet := func(args ...string) {
+	return fmt.Sprintf("postgresql://127.0.0.1:%d/korvet", port), func(args ...string) {
 		command := exec.CommandContext(t.Context(), harness.Binary(t), args...)
 		command.Env = append(os.Environ(), "KORVET_BOOTSTRAP_SERVER="+broker.Addr, "KORVET_SCHEMA_REGISTRY="+broker.URL(""))
 		if out, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("korvet %s: %v\n%s", args, err, out)
 		}
 	}
+}
+
+// startKorvet returns the connection string of a broker that has the tables.
+func startKorvet(t *testing.T) string {
+	url, korvet := startBroker(t)
 	for _, table := range tables {
 		korvet("topics", "create", table, "--partitions=1", "--table=auto")
 		produce := []string{"produce", table, "--file=" + tableFile(table+".jsonl")}
@@ -57,7 +62,7 @@ func startKorvet(t *testing.T) string {
 		}
 		korvet(produce...)
 	}
-	return fmt.Sprintf("postgresql://127.0.0.1:%d/korvet", port)
+	return url
 }
 
 // startPostgreSQL returns the connection string of a PostgreSQL that has the tables.

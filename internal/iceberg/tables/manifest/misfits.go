@@ -11,11 +11,11 @@ import (
 const (
 	keyFormID    = tallyID + 900 // + index
 	lastFieldID  = tallyID + 950
-	checkedID    = tallyID + 951  // 1 unless Misfits.IsUnchecked
+	checkedID    = tallyID + 952  // 1 unless Misfits.IsUnchecked
 	misfitID     = tallyID + 1000 // + idsPerColumn × column id + cause
 	idsPerColumn = 16
 	spelledID    = tallyID + 90_000_000  // + idsPerColumn × column id + index; version 0.8.0 takes it for no column
-	alteredIndex = idsPerColumn - 1      // the last of those indexes
+	marksIndex   = idsPerColumn - 1      // the last of those indexes
 	heldID       = tallyID + 100_000_000 // + column id
 )
 
@@ -33,8 +33,10 @@ func encodeMisfits(tally map[int]int64, m *typedcolumns.Misfits) {
 	if !m.IsUnchecked {
 		tally[checkedID] = 1
 	}
-	for id := range m.Altered {
-		tally[spelledID+idsPerColumn*id+alteredIndex] = 1
+	for id, marks := range m.Marks {
+		if marks != 0 {
+			tally[spelledID+idsPerColumn*id+marksIndex] = int64(marks)
+		}
 	}
 
 	for kind, n := range m.Counts {
@@ -71,8 +73,8 @@ func addMisfits(sum *typedcolumns.Misfits, tally map[int]int64) {
 			sum.Count(kind, n)
 		case id >= heldID:
 			sum.CountHeld(id-heldID, n)
-		case id >= spelledID && (id-spelledID)%idsPerColumn == alteredIndex:
-			sum.MarkAltered((id - spelledID) / idsPerColumn)
+		case id >= spelledID && (id-spelledID)%idsPerColumn == marksIndex:
+			sum.Mark((id-spelledID)/idsPerColumn, autotype.Marks(n))
 		case id >= spelledID:
 			var spellings autotype.Spellings
 			if i := (id - spelledID) % idsPerColumn; i < len(spellings) {

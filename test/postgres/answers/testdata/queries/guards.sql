@@ -50,3 +50,7 @@ SELECT id FROM trips WHERE km / (riders - 1) > 3
 -- a division by zero among conditions that do not guard it
 -- fails: 22012
 SELECT id FROM trips WHERE id > 0 AND km / (riders - 1) > 3
+
+-- NULL does not guard a division of constants
+-- fails: 22012
+SELECT NULL + 1 / 0

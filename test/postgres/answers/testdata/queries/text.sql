@@ -11,7 +11,6 @@ SELECT regexp_replace(city, '[o]', '<\&>', 'gi'), regexp_replace(city, '(.)(.)',
 FROM trips ORDER BY id
 
 -- a back reference in a pattern
--- differs (What is refused): ends with 0A000, not rows
 SELECT 'aa' ~ '(a)\1'
 
 -- parts of text
@@ -130,3 +129,7 @@ SELECT json_each_text.* FROM json_each_text('{"a":"x","b":null}')
 
 -- the members of a JSON object
 SELECT id, e.*, f.value FROM trips, json_each_text(note::json) e JOIN json_each('{"tip":1,"via":"x"}') f USING (key) ORDER BY id, key
+
+-- back references and lookaheads in tests
+SELECT x ~ '(.)\1', x ~ '^(\d)\1{2,}$', x !~ '([a-z])-\1', x ~ '(\w).*\1$', x ~ '^(?!a)', x ~ '^(?=.*b)(?!.*\d)a', x ~* '^(?!A).*B$'
+FROM (VALUES ('aa'), ('ab'), ('111'), ('11'), ('b-b'), ('b-c'), (''), (NULL), ('cab'), ('ab1'), ('abca')) AS texts (x)

@@ -4,19 +4,20 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 )
 
 func TestOneFileOfAnEarlierVersionLeavesAllUnchecked(t *testing.T) {
 	var written typedcolumns.Tally
-	written.Misfits.MarkAltered(12)
+	written.Misfits.Mark(12, autotype.Altered|autotype.HasNull)
 	current := encodeTally(&written)
 	earlier := maps.Clone(current)
 	delete(earlier, checkedID)
 
 	var sum typedcolumns.Misfits
 	addMisfits(&sum, current)
-	if sum.IsUnchecked || !maps.Equal(sum.Altered, map[int]bool{12: true}) || len(sum.Counts)+len(sum.Spelled) > 0 {
+	if sum.IsUnchecked || sum.MarksOf(12) != autotype.Altered|autotype.HasNull || len(sum.Counts)+len(sum.Spelled) > 0 {
 		t.Errorf("a new file: %+v", sum)
 	}
 

@@ -23,16 +23,22 @@ type codec struct {
 
 // AppendText appends the text form of a cell that is not NULL.
 func (t *Type) AppendText(dst, cell []byte, zone *time.Location) ([]byte, error) {
-	if t.Element != nil {
+	switch {
+	case t.Element != nil:
 		return appendTextArray(dst, cell, t.Element, zone)
+	case t.Fields != nil:
+		return appendTextRecord(dst, cell, t.Fields, zone)
 	}
 	return t.codec.text(dst, cell, zone)
 }
 
 // AppendBinary appends the binary form of a cell that is not NULL.
 func (t *Type) AppendBinary(dst, cell []byte) ([]byte, error) {
-	if t.Element != nil {
+	switch {
+	case t.Element != nil:
 		return appendBinaryArray(dst, cell, t.Element)
+	case t.Fields != nil:
+		return appendBinaryRecord(dst, cell, t.Fields)
 	}
 	return t.codec.binary(dst, cell)
 }

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -15,8 +16,10 @@ func (t *Type) ConvertBinary(dst, value []byte, convert Conversion) ([]byte, err
 	switch {
 	case t.hasTextAsBinary():
 		return convert(dst, value)
-	case t.Element != nil && t.Element.hasTextAsBinary():
-		return convertElements(dst, value, convert)
+	case t.Fields != nil:
+		return convertFields(dst, value, t.Fields, convert)
+	case t.Element != nil && (t.Element.hasTextAsBinary() || t.Element.Fields != nil):
+		return convertElements(dst, bytes.Clone(value), t.Element, convert) // dst may grow over the value.
 	}
 	return append(dst, value...), nil
 }
@@ -26,7 +29,7 @@ func (t *Type) hasTextAsBinary() bool {
 	return t.Category == 'S' || t.OID == pgtype.JSONOID || t.OID == pgtype.JSONBOID
 }
 
-func convertElements(dst, array []byte, convert Conversion) ([]byte, error) {
+func convertElements(dst, array []byte, t *Type, convert Conversion) ([]byte, error) {
 	elements, err := splitBinaryArray(array)
 	if err != nil {
 		return dst, err
@@ -41,7 +44,7 @@ func convertElements(dst, array []byte, convert Conversion) ([]byte, error) {
 		}
 
 		start := len(dst)
-		dst, err = convert(dst, element)
+		dst, err = t.ConvertBinary(dst, element, convert)
 		if err != nil {
 			return dst, err
 		}

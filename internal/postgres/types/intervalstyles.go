@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -23,6 +24,11 @@ func (t Type) InIntervalStyle(style string) Type {
 	case appendFields == nil:
 	case t.Element != nil:
 		t.Element = new(t.Element.InIntervalStyle(style))
+	case t.Fields != nil:
+		t.Fields = slices.Clone(t.Fields)
+		for i, field := range t.Fields {
+			t.Fields[i].Type = field.Type.InIntervalStyle(style)
+		}
 	case t.OID == pgtype.IntervalOID:
 		styled := *t.codec
 		styled.text = func(dst, cell []byte, _ *time.Location) ([]byte, error) {

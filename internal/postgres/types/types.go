@@ -134,8 +134,11 @@ func (t Type) Cell(value string) string {
 	if t.Element != nil {
 		return "to_json(list_transform(" + value + ", lambda element: CAST(" + t.Element.Cell("element") + " AS VARCHAR)))"
 	}
+	if t.Fields != nil {
+		return recordCell(value, t.Fields)
+	}
 	return strings.ReplaceAll(cmp.Or(t.codec.expression, "$1"), "$1", value)
 }
 
 // IsPrinted reports whether a cell is the text of the type's output function, and has no binary form.
-func (t Type) IsPrinted() bool { return t.codec == &printedCodec }
+func (t Type) IsPrinted() bool { return t.codec == &printedCodec && !t.Is(Record) }

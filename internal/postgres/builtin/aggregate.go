@@ -96,8 +96,7 @@ func (c *Call) distinctValues() string {
 		keys := Each(list[0], func(value string) string { return c.key(Value{SQL: value, Type: subject.Type}) })
 		return Let(func(k ...string) string {
 			return Let(func(order ...string) string {
-				return Expand(`list_select($1, list_filter($3, lambda position, i: i = 1 OR $2[position] IS DISTINCT FROM $2[$3[i - 1]]))`,
-					list[0], k[0], order[0])
+				return Expand("list_select($1, list_select($2, $3))", list[0], order[0], runStarts(Expand("list_select($1, $2)", k[0], order[0])))
 			}, fmt.Sprintf("list_grade_up(%s, '%s', '%s')", k[0], direction, nulls))
 		}, keys)
 	}, values)
@@ -283,14 +282,19 @@ func (c *Call) sortedValues() string {
 	return clauses.call("list", subject.SQL)
 }
 
+// runStarts lists where each run of equal values begins. A lambda that indexed the list would copy it for each element.
+func runStarts(list string) string {
+	const starts = "list_transform(list_zip($1, list_concat($1[:1], $1), true), " +
+		"lambda pair, i: CASE WHEN i = 1 OR pair[1] IS DISTINCT FROM pair[2] THEN i END)"
+	return Expand("list_filter("+starts+", lambda start: start IS NOT NULL)", list)
+}
+
 // mode takes the first of the longest runs of equal values.
 func mode(c *Call) (string, error) {
 	return Let(func(list ...string) string {
 		return Let(func(keys ...string) string {
-			starts := Expand("list_filter(generate_series(1, len($1) + 1), lambda i: i = 1 OR $1[i] IS DISTINCT FROM $1[i - 1])", keys[0])
-			return Let(func(s ...string) string {
-				return Expand("$1[-list_max(list_transform($2[:-2], lambda start, i: [$2[i + 1] - start, -start]))[2]]", list[0], s[0])
-			}, starts)
+			runs := Expand("list_zip($1, list_append($1[2:], len($2) + 1))", runStarts(keys[0]), keys[0])
+			return "list_extract(" + list[0] + ", -list_max(list_transform(" + runs + ", lambda run: [run[2] - run[1], -run[1]]))[2])"
 		}, Each(list[0], func(value string) string { return c.key(Value{SQL: value, Type: c.Result}) }))
 	}, c.sortedValues()), nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
@@ -285,13 +284,21 @@ func hasKeys(function string) Emitter {
 
 func containsSecond(c *Call) (string, error) { return c.contains(c.Args[0], c.Args[1]), nil }
 
-// contains is the operator @>. It follows the structure of the pattern, which must be known down to its scalars.
+// contains is the operator @>. It follows the structure of the pattern as far as that is known.
 func (c *Call) contains(v, pattern Value) string {
-	test := c.matches(v, pattern)
-	if pattern.isScalar() || c.structure(pattern) == nil { // An array contains each of its scalars.
-		array := Value{SQL: Expand("CASE WHEN starts_with($1, '[') THEN $1 ELSE '[' || $1 || ']' END", v.SQL), Type: types.JSONB}
-		test = c.hasElement(array, pattern)
+	if c.structure(pattern) == nil { // An array contains each of its scalars.
+		const wrapped = "CASE WHEN starts_with($1, '[') AND NOT left($2, 1) IN ('{', '[') THEN '[' || $2 || ']' ELSE $2 END"
+		depth := maxPatternDepth
+		if pattern.isScalar() {
+			depth = 1
+		}
+		return Let(func(j ...string) string {
+			test := matchesAny(j[0], Expand(wrapped, j...), depth)
+			return fmt.Sprintf("CASE WHEN %s IS NOT NULL AND %s IS NOT NULL THEN coalesce(%s, false) END", j[0], j[1], test)
+		}, v.SQL, pattern.SQL)
 	}
+
+	test := c.matches(v, pattern)
 	return fmt.Sprintf("CASE WHEN %s IS NOT NULL AND %s IS NOT NULL THEN coalesce(%s, false) END", Presence(v), pattern.SQL, test)
 }
 
@@ -326,10 +333,10 @@ func (c *Call) matches(v, pattern Value) string {
 			return c.Apply("=", one, other).SQL
 		}
 
-		return Let(func(j ...string) string {
-			return checkScalarPattern(j[1],
-				fmt.Sprintf("CASE WHEN NOT %s THEN %s = %s END", isContainer(j[0]), sorting.scalar(j[0]), sorting.scalar(j[1])))
-		}, v.SQL, pattern.SQL)
+		if pattern.isScalar() {
+			return matchesAny(v.SQL, pattern.SQL, 0)
+		}
+		return matchesAny(v.SQL, pattern.SQL, maxPatternDepth)
 	}
 
 	// A key that is found implies an object.
@@ -353,10 +360,34 @@ func (c *Call) matches(v, pattern Value) string {
 	return "(" + strings.Join(tests, " AND ") + ")"
 }
 
-// checkScalarPattern guards a test that takes a pattern of unknown structure for a scalar.
-func checkScalarPattern(pattern, test string) string {
-	refusal := Unsupported("@> and <@ with a contained array or object that is neither a constant nor built in place")
-	return Check(isContainer(pattern), refusal.Code, refusal.Message, test)
+// maxPatternDepth is the nesting up to which @> follows a pattern whose structure is not known.
+const maxPatternDepth = 2
+
+// matchesAny is matches for such a pattern. It fails if it meets a container below depth levels.
+func matchesAny(document, pattern string, depth int) string {
+	return Let(func(j ...string) string {
+		refusal := Unsupported("@> and <@ with a contained value from a column that is nested more than %d levels deep", maxPatternDepth)
+		containers := Check(isContainer(j[1]), refusal.Code, refusal.Message, "false")
+		if depth > 0 {
+			containers = Let(func(parts ...string) string {
+				found := Each(parts[1], func(wanted string) string {
+					results := Each(parts[0], func(part string) string {
+						return fmt.Sprintf("CASE WHEN %s['f1'] = %s['f1'] THEN %s END", part, wanted, matchesAny(part+"['f2']", wanted+"['f2']", depth-1))
+					})
+					return "list_contains(" + results + ", true)"
+				})
+				return "NOT list_contains(" + found + ", false)"
+			}, keyedParts(j[0]), keyedParts(j[1]))
+		}
+		return fmt.Sprintf("CASE WHEN NOT %s AND NOT %s THEN %s = %s WHEN left(%s, 1) = left(%s, 1) THEN %s END",
+			isContainer(j[0]), isContainer(j[1]), sorting.scalar(j[0]), sorting.scalar(j[1]), j[0], j[1], containers)
+	}, document, pattern)
+}
+
+// keyedParts lists an object's members, or an array's elements as members with one key.
+func keyedParts(container string) string {
+	elements := Each(jsonItems(container), func(element string) string { return "{'f1': '', 'f2': " + element + "}" })
+	return fmt.Sprintf("CASE WHEN starts_with(%s, '{') THEN %s ELSE %s END", container, jsonMembers(Value{SQL: container, Type: types.JSONB}), elements)
 }
 
 func (c *Call) hasElement(array, pattern Value) string {
@@ -373,15 +404,11 @@ func (c *Call) hasElement(array, pattern Value) string {
 
 	elements := jsonItems(Expand("CASE WHEN starts_with($1, '[') THEN $1 END", array.SQL))
 	return Let(func(v ...string) string {
-		isKnown := c.structure(pattern) != nil
-		if !isKnown {
+		if c.structure(pattern) == nil && pattern.Constant == nil {
 			pattern = Value{SQL: v[1], Type: pattern.Type}
 		}
 		results := Each(v[0], func(element string) string { return c.matches(Value{SQL: element, Type: types.JSONB}, pattern) })
-		if isKnown {
-			return "list_contains(" + results + ", true)"
-		}
-		return checkScalarPattern(v[1], "list_contains("+results+", true)") // An empty array has no element to check it for.
+		return "list_contains(" + results + ", true)"
 	}, elements, pattern.SQL)
 }
 
@@ -417,7 +444,8 @@ func (c *Call) fromJSON(v Value, to types.Type) Value {
 		array := Value{SQL: jsonElements(present), Type: v.Type.Array()}
 		return c.keep(c.mapElements(array, func(element Value) (Value, error) { return c.fromJSON(element, *to.Element), nil }))
 	case to.Category == 'S' && to.Modifier != -1: // PostgreSQL would refuse a longer text, where a cast cuts it.
-		return c.keep(Value{}, Unsupported("a length of %s in a column definition list", strconv.Quote(to.SQLName)))
+		isTooLong := fmt.Sprintf("length(rtrim($1, ' ')) > %d", to.Length())
+		return c.As(Value{SQL: Expand(Check(isTooLong, "22001", "value too long for type "+to.SQLName, "$1"), jsonText(v)), Type: types.Text}, to)
 	}
 	return c.As(Value{SQL: jsonText(v), Type: types.Text}, to)
 }

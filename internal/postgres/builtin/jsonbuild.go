@@ -3,7 +3,6 @@ package builtin
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
@@ -24,6 +23,8 @@ func jsonBuilders() (entries []Entry) {
 			Entry{"nullable " + name + "_build_array(any...) T", buildArray},
 			Entry{name + "_build_object() T", buildObject},
 			Entry{"nullable " + name + "_build_object(any...) T", buildObject},
+			Entry{name + "_object(text[]) T", pairedObject},
+			Entry{name + "_object(text[], text[]) T", zippedObject},
 			Entry{"aggregate " + name + "_agg(anyelement) T", collectArray},
 			Entry{"aggregate " + name + "_object_agg(any, any) T", collectObject},
 		)...)
@@ -32,6 +33,9 @@ func jsonBuilders() (entries []Entry) {
 	return append(entries, []Entry{
 		{"row_to_json(record) json", convert},
 		{"array_to_json(anyarray) json", convert},
+		{"row_to_json(record, bool) json", inLines},
+		{"array_to_json(anyarray, bool) json", inLines},
+		{"json_strip_nulls(json) json", stripNulls},
 		{"||(jsonb, jsonb) jsonb", concatenateJSON},
 		{"-(jsonb, text) jsonb", func(c *Call) (string, error) {
 			return withoutKeys(c.Args[0].SQL, c.Expand("CASE WHEN $2 IS NOT NULL THEN [$2] END")), nil
@@ -41,8 +45,6 @@ func jsonBuilders() (entries []Entry) {
 			return Expand(`CASE WHEN $2 IS NOT NULL THEN '[' || array_to_string(list_filter($1, lambda element, i: i - 1 NOT IN ($2, len($1) + $2)
 				OR (i - 1 <> $2 AND $2 >= 0)), ',') || ']' END`, jsonElements(c.Args[0]), c.Args[1].SQL), nil
 		}},
-		{"jsonb_set(jsonb, text[], jsonb) jsonb", setPath},
-		{"jsonb_set(jsonb, text[], jsonb, bool) jsonb", setPath},
 		{"jsonb_strip_nulls(jsonb) jsonb", func(c *Call) (string, error) {
 			stripping := printing
 			stripping.container = func(isObject, parts string) string {
@@ -157,6 +159,41 @@ func buildObject(c *Call) (string, error) {
 	return "'{' || concat_ws(', ', NULL" + listed(members) + ") || '}'", nil
 }
 
+// pairedObject takes an array of alternating keys and values.
+func pairedObject(c *Call) (string, error) {
+	return c.textObject(c.Expand("list_filter($1, lambda part, i: i % 2 = 1)"), c.Expand("list_filter($1, lambda part, i: i % 2 = 0)")), nil
+}
+
+func zippedObject(c *Call) (string, error) { return c.textObject(c.Args[0].SQL, c.Args[1].SQL), nil }
+
+func (c *Call) textObject(keys, values string) string {
+	const arraySubscriptError = "2202E"
+	pairs := Check("len($1) <> len($2)", arraySubscriptError, "the numbers of keys and values differ",
+		"CASE WHEN $1 IS NOT NULL AND $2 IS NOT NULL THEN list_zip($1, $2) END")
+	members := Each(Expand(pairs, keys, values), func(pair string) string {
+		return c.member(Value{SQL: pair + "[1]", Type: types.Text}, c.orNull(Value{SQL: pair + "[2]", Type: types.Text}))
+	})
+	return "'{' || array_to_string(" + members + ", ', ') || '}'"
+}
+
+// inLines converts a row or an array, and begins a line for each of its parts if the second argument is true.
+func inLines(c *Call) (string, error) {
+	return Let(func(v ...string) string {
+		return fmt.Sprintf("CASE WHEN %s THEN left(%s, 1) || array_to_string(%s, ',' || chr(10) || ' ') || right(%[2]s, 1) WHEN NOT %[1]s THEN %[2]s END",
+			v[1], v[0], jsonItems(v[0]))
+	}, c.toJSON(c.Args[0]), c.Args[1].SQL), nil
+}
+
+// stripNulls drops the spaces of a json, and its members that are null. chr(1) stands for a comma until spare ones are gone.
+func stripNulls(c *Call) (string, error) {
+	tokens := fmt.Sprintf(`regexp_extract_all(%s, '%s(?:\s*:\s*null)?|[^\s",]+|,')`, c.Args[0].SQL, jsonString)
+	kept := Each(tokens, func(token string) string {
+		return fmt.Sprintf(`CASE WHEN %s = ',' THEN chr(1) WHEN NOT starts_with(%[1]s, '"') THEN %[1]s WHEN ends_with(%[1]s, '"') THEN %s ELSE '' END`,
+			token, quoteJSON("json_extract_string("+token+", '$')"))
+	})
+	return `regexp_replace(regexp_replace(array_to_string(` + kept + `, ''), '(\{)\x01+|\x01+(\})', '\1\2', 'g'), '\x01+', ',', 'g')`, nil
+}
+
 func collectArray(c *Call) (string, error) {
 	t := c.Args[0].Type
 	separator := "', '"
@@ -200,40 +237,4 @@ func withoutKeys(document, keys string) string {
 		changed := fmt.Sprintf("left(%s, 1) || array_to_string(%s, ',') || right(%[1]s, 1)", v[0], kept)
 		return "CASE WHEN " + v[1] + " IS NOT NULL THEN " + checkContainer(v[0], changed) + " END"
 	}, document, keys)
-}
-
-// setPath is jsonb_set for a constant path of keys.
-func setPath(c *Call) (string, error) {
-	path, isConstant := constantTexts(c.Args[1])
-	isIndex := func(step string) bool {
-		_, err := strconv.Atoi(strings.TrimSpace(step))
-		return err == nil
-	}
-	if !isConstant || len(path) == 0 || slices.ContainsFunc(path, isIndex) {
-		return "", Unsupported("jsonb_set with a path that is empty, has an index, or is not a constant")
-	}
-
-	creates := "true"
-	if len(c.Args) > 3 {
-		creates = c.Args[3].SQL
-	}
-	return Let(func(v ...string) string {
-		return fmt.Sprintf("CASE WHEN %s IS NOT NULL AND %s IS NOT NULL THEN %s END", v[1], v[2], checkContainer(v[0], setKey(v[0], path, v[1], v[2])))
-	}, c.Args[0].SQL, c.Args[2].SQL, creates), nil
-}
-
-// setKey appends the changed member to an object, where it counts for more than the old one.
-func setKey(object string, path []string, value, creates string) string {
-	return Let(func(v ...string) string {
-		changes := v[1] + " IS NOT NULL"
-		if len(path) > 1 {
-			value = setKey(v[1], path[1:], value, creates)
-		} else {
-			changes += " OR " + creates
-		}
-
-		changed := fmt.Sprintf("'{' || concat_ws(',', %s, %s || %s) || '}'", Expand(content, v[0]), Quote(quoteKey(path[0])+":"), value)
-		return Check("starts_with("+v[0]+", '[')", sqlstate.InvalidTextRepresentation, "a path element for an array is not an integer",
-			fmt.Sprintf("CASE WHEN starts_with(%s, '{') AND (%s) THEN %s ELSE %[1]s END", v[0], changes, changed))
-	}, object, lookUp(object, []string{keyStep + path[0]}))
 }

@@ -104,8 +104,8 @@ func (s source) hintFor(f *builtin.Function, i int, t types.Type) hint {
 	case strings.HasPrefix(f.Name, "percentile_") && i == 0:
 		return constants("{0.5}|{0,0.25,1}|{}|{0.9,NULL}")
 
-	case is("jsonb_set") && i == 1:
-		return constants("{a}|{a,b}|{x}|{abc,x}|{0}")
+	case is("jsonb_set jsonb_insert #-") && i == 1:
+		return constants("{a}|{a,b}|{x}|{abc,x}|{0}|{1}|{-1}|{9}|{-9}|{a,b,1}|{0,a}|{1,0}|{}")
 	case t.Name == "jsonpath":
 		return constants(`$|$.a|$.a.b|$.a.b[1].c|$[0]|$[*]|$.*|$[*].a|$."a.b"|$[last]|strict $.a`)
 	case len(f.Args) > 1 && f.Args[0].Is(types.JSON, types.JSONB) && isText:

@@ -60,7 +60,12 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 	columns, err := columnsOf(compiled.Columns)
 	return &engine.Translation{
 		SQL: compiled.SQL, TimeZone: env.Zone.String(), Variables: env.Variables, Tables: relations.Tables,
-		Cell: func(i int, value string) string { return columns[i].typ.Cell(value) },
+		Cell: func(i int, value string) string {
+			if len(columns) == 0 {
+				return value
+			}
+			return columns[i].typ.Cell(value)
+		},
 	}, columns, err
 }
 

@@ -150,7 +150,7 @@ func (c *session) sendRows(source *portal, encoder rowAppender, maxRows int64) (
 			return rows, c.queryError(source, err)
 		}
 
-		output, err := encoder.appendRow(c.output, cells)
+		output, err := encoder.appendRow(c.output, cells[:len(source.columns)]) // A result without columns has a spare cell.
 		if err != nil {
 			return rows, err
 		}

@@ -3,6 +3,7 @@ package catalog
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/apache/iceberg-go"
@@ -36,7 +37,7 @@ func (r *Reading) topicTable(schema, name string) (*compile.Relation, error) {
 	var verbatim notices.Verbatim
 	_ = json.Unmarshal([]byte(table.Stored.Properties[notices.VerbatimProperty]), &verbatim) // A table may lack the property.
 
-	relation := &compile.Relation{Schema: schema, Name: name, SQL: table.SQL()}
+	relation := &compile.Relation{Schema: schema, Name: name, SQL: table.SQL(), RowKey: rowKey(table)}
 	for _, field := range table.Columns {
 		relation.Columns = append(relation.Columns, compile.RelationColumn{Name: field.Name, Read: func(alias string) (builtin.Value, error) {
 			cell := alias + "." + sqltext.Identifier(field.Name)
@@ -64,6 +65,18 @@ func (r *Reading) topicTable(schema, name string) (*compile.Relation, error) {
 		}})
 	}
 	return relation, nil
+}
+
+// rowKey returns Relation.RowKey, which is a record's partition and offset.
+func rowKey(table *engine.Table) func(alias string) string {
+	partition, hasPartition := table.Stored.Schema.FindColumnName(datafile.PartitionID)
+	offset, hasOffset := table.Stored.Schema.FindColumnName(datafile.OffsetID)
+	if !hasPartition || !hasOffset {
+		return nil
+	}
+	return func(alias string) string {
+		return fmt.Sprintf("({p: %s.%s, o: %[1]s.%[3]s})", alias, sqltext.Identifier(partition), sqltext.Identifier(offset))
+	}
 }
 
 // load reads a table once for a statement, however often that names it.

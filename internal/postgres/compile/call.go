@@ -3,6 +3,7 @@ package compile
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
 
@@ -15,11 +16,13 @@ func (c *compiler) call(s *scope, node *ast.FuncCall) (builtin.Value, error) {
 	name := builtinName(node.Funcname)
 	switch {
 	case node.FuncVariadic:
-		return builtin.Value{}, builtin.Unsupported("VARIADIC")
+		return c.variadicCall(s, name, node)
 	case node.Over != nil:
 		return c.windowCall(s, name, node)
 	case node.AggWithinGroup || c.Has(name, builtin.Aggregate):
-		return c.aggregateCall(s.ownerOf(&ast.Node{Node: &ast.Node_FuncCall{FuncCall: node}}), name, node)
+		owner := s.ownerOf(&ast.Node{Node: &ast.Node_FuncCall{FuncCall: node}})
+		v, err := c.aggregateCall(owner, name, node)
+		return s.imported(owner, v), err
 	}
 
 	nodes, err := positional(name, node.Args)
@@ -66,6 +69,31 @@ func (c *compiler) call(s *scope, node *ast.FuncCall) (builtin.Value, error) {
 	return c.setCall(s, v)
 }
 
+// variadicCall compiles a call whose last arguments are the elements of an array, by a function that takes the array.
+func (c *compiler) variadicCall(s *scope, name string, node *ast.FuncCall) (builtin.Value, error) {
+	args, err := c.expressions(s, node.Args)
+	if err != nil {
+		return builtin.Value{}, err
+	}
+
+	documentType, function, _ := strings.Cut(name, "_")
+	isPlain := node.Over == nil && node.AggOrder == nil && node.AggFilter == nil
+	readsPath := len(args) == 2 && args[0].Type.Is(types.JSON, types.JSONB) && args[0].Type.Name == documentType
+	switch {
+	case !isPlain:
+	case name == "concat" && len(args) == 1:
+		nothing, _ := c.Literal("", types.Text) // Any text is valid.
+		return c.Call("array_to_string", args[0], nothing)
+	case name == "concat_ws" && len(args) == 2:
+		return c.Call("array_to_string", args[1], args[0])
+	case readsPath && function == "extract_path":
+		return c.Call("#>", args...)
+	case readsPath && function == "extract_path_text":
+		return c.Call("#>>", args...)
+	}
+	return builtin.Value{}, builtin.Unsupported("VARIADIC in this call of %s", name)
+}
+
 // errNestedSets refuses sets that PostgreSQL would advance side by side with an inner one.
 var errNestedSets = builtin.Unsupported("other set-returning functions beside one that is the argument of another").
 	WithHint("Move the inner one to FROM.")
@@ -108,7 +136,7 @@ func (c *compiler) setCall(s *scope, set builtin.Value) (builtin.Value, error) {
 		return c.groupedSet(s, set)
 	}
 
-	s.level.sets++
+	s.level.sets = append(s.level.sets, set.SQL)
 	return builtin.Value{SQL: "unnest(" + set.SQL + ")", Type: set.Type}, nil
 }
 

@@ -36,6 +36,8 @@ type Relation struct {
 
 	SQL     string // stands in FROM, before an alias
 	Columns []RelationColumn
+	// RowKey returns SQL that tells the rows apart and sorts them, given the table's alias. It may be nil.
+	RowKey func(alias string) string
 
 	Definition string // a query for PostgreSQL
 }
@@ -58,7 +60,7 @@ type Parameter struct {
 
 // Query is a compiled query.
 type Query struct {
-	SQL        string // gives each column as its type's Cell takes it
+	SQL        string // gives each column as its type's Cell takes it, or a spare one if there are none
 	Columns    []types.Field
 	Parameters []types.Type
 }
@@ -155,9 +157,6 @@ func (c *compiler) statement(node *ast.Node) (*Query, error) {
 	q, err := c.subquery(nil, node)
 	if err != nil {
 		return nil, err
-	}
-	if len(q.columns) == 0 {
-		return nil, builtin.Unsupported("a result without columns")
 	}
 
 	alias := c.newAlias()

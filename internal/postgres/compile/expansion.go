@@ -16,6 +16,7 @@ import (
 type expandable struct {
 	alias      string
 	expansions []expansion
+	forms      *forms
 }
 
 // expansion repeats each row for the elements of some sets.
@@ -61,12 +62,18 @@ func (l *level) expansions() (count int) {
 // numberElements returns the columns that count the elements of each expansion.
 func (l *level) numberElements() (columns []string) {
 	for _, item := range l.expandables {
-		for i, e := range item.expansions {
-			item.expansions[i].isNumbered = true
-			columns = append(columns, item.alias+"."+e.column(len(e.sets)))
+		for i := range item.expansions {
+			columns = append(columns, item.number(i))
 		}
 	}
 	return columns
+}
+
+// number returns the column that counts the elements of an expansion.
+func (x *expandable) number(index int) string {
+	e := &x.expansions[index]
+	e.isNumbered = true
+	return x.alias + "." + e.column(len(e.sets))
 }
 
 // placeGuards gives each expansion the conditions that read only the rows before it, and returns the others. DuckDB would
@@ -80,7 +87,7 @@ func (l *level) placeGuards() (rest []string) {
 			rest = slices.DeleteFunc(rest, func(condition string) bool {
 				isRead := func(later expansion) bool { return strings.Contains(condition, later.prefix()) }
 				isGuard := builtin.ReadsOnly(condition, item.alias) && !builtin.IsVolatile(condition) &&
-					!slices.ContainsFunc(item.expansions[i:], isRead)
+					!slices.ContainsFunc(item.expansions[i:], isRead) && !strings.Contains(condition, formPrefix)
 				if isGuard {
 					e.guards = append(e.guards, condition)
 				}

@@ -24,6 +24,9 @@ type fromItem struct {
 	soleAlias string
 	// position returns the column that numbers the rows of a sorted subquery. It is nil if the item has none.
 	position func() string
+
+	rowKey    string // see Relation.RowKey
+	isCounted bool   // see arrivalKey
 }
 
 // place is where an item stands in FROM.
@@ -94,10 +97,12 @@ func (c *compiler) fromItem(p place, node *ast.Node) (*fromItem, error) {
 		if n.RangeSubselect.Lateral {
 			s = s.seeing(p.before)
 		}
+		reads := s.level.reads
 		q, err := c.subquery(s, n.RangeSubselect.Subquery)
 		if err != nil {
 			return nil, err
 		}
+		s.level.arrival.note(q, s.level.reads > reads)
 		return c.derivedTable(p, q, &source{}, n.RangeSubselect.Alias)
 	case *ast.Node_RangeFunction:
 		return c.functionTable(p, n.RangeFunction)
@@ -115,6 +120,7 @@ func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 		if err := common.noteReading(p); err != nil {
 			return nil, err
 		}
+		p.scope.level.arrival.note(common.query, false)
 		if item, err := common.query.merge(p, &source{name: node.Relname}, node.Alias); item != nil {
 			return item, err
 		}
@@ -150,6 +156,9 @@ func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 	}
 	item, err := newItem(p, fixed(relation.SQL), alias, table, node.Alias)
 	item.alias = alias
+	if relation.RowKey != nil {
+		item.rowKey = relation.RowKey(alias)
+	}
 	return item, err
 }
 
@@ -217,19 +226,26 @@ func fixed(sql string) func() string { return func() string { return sql } }
 func newItem(p place, sql func() string, alias string, s *source, given *ast.Alias) (*fromItem, error) {
 	err := s.rename(given)
 
-	host := &expandable{alias: alias}
+	host := &expandable{alias: alias, forms: p.scope.level.newForms(alias, s.columns...)}
 	if p.isPadded {
 		s.mark = alias + `."#row"`
 	} else {
 		p.scope.level.expandables = append(p.scope.level.expandables, host)
 	}
 
-	return &fromItem{namespace: s.namespace(), soleAlias: alias, sql: func() string {
-		if s.isMarked {
-			return fmt.Sprintf(`(SELECT *, true AS "#row" FROM %s) AS %s`, sql(), alias)
+	item := &fromItem{namespace: s.namespace(), soleAlias: alias}
+	item.sql = func() string {
+		rows := sql()
+		if item.isCounted {
+			rows = fmt.Sprintf("(SELECT *, row_number() OVER () AS %s FROM %s)", serialName, rows)
 		}
-		return host.expand(sql() + " AS " + alias)
-	}}, err
+		if s.isMarked {
+			rows = fmt.Sprintf(`(SELECT *, true AS "#row" FROM %s)`, rows)
+		}
+		return host.forms.addTo(host.expand(rows + " AS " + alias))
+	}
+	p.scope.level.arrival.keys = append(p.scope.level.arrival.keys, item.arrivalKey)
+	return item, err
 }
 
 // rename applies the alias that the query gives a source, which may be nil.

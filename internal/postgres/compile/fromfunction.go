@@ -24,6 +24,7 @@ type rowSet struct {
 // functionTable compiles one or more functions in FROM. The rows of several stand side by side.
 func (c *compiler) functionTable(p place, node *ast.RangeFunction) (*fromItem, error) {
 	s := p.scope.seeing(p.before).in("functions in FROM")
+	reads := s.level.reads
 	var sets []rowSet
 	for _, item := range node.Functions {
 		parts := item.GetList().Items
@@ -38,23 +39,49 @@ func (c *compiler) functionTable(p place, node *ast.RangeFunction) (*fromItem, e
 		sets[i].SQL, sets[i].read = sets[i].Unnested()
 	}
 
-	alias := c.newAlias()
+	isLateral := s.level.reads > reads
+	arrival := &s.level.arrival
+	arrival.hasLateralOrder = arrival.hasLateralOrder || isLateral
 	host := p.hostOf(sets)
 	if host == nil {
-		table := functionSource(node, sets, func(i int) string { return alias + "." + columnAlias(i) })
-		return newItem(p, fixed(c.unnest(sets, node.Ordinality)), alias, table, node.Alias)
+		return c.joinedSets(p, node, sets, isLateral || s.mayBeCorrelated())
 	}
 
+	alias := c.newAlias()
+	index := len(host.expansions)
+	arrival.keys = append(arrival.keys, func() string { return host.number(index) })
 	e := expansion{name: alias, sets: sets, isNumbered: node.Ordinality || p.keepsEmpty, keepsEmpty: p.keepsEmpty}
 	host.expansions = append(host.expansions, e)
 	read := func(i int) string { return host.alias + "." + e.column(i) }
 	table := functionSource(node, sets, read)
+	for _, column := range table.columns {
+		host.forms.note(column.value)
+	}
 	if p.keepsEmpty {
 		table.mark = read(len(sets)) + " IS NOT NULL"
 	}
 
 	err := table.rename(node.Alias)
 	return &fromItem{namespace: table.namespace(), sql: func() string { return oneRow(alias) }}, err
+}
+
+// joinedSets returns the item for sets that no other item hosts. If isCorrelated, DuckDB joins their elements in no order.
+func (c *compiler) joinedSets(p place, node *ast.RangeFunction, sets []rowSet, isCorrelated bool) (*fromItem, error) {
+	for i, set := range sets {
+		sets[i].Value = p.scope.level.correlated(set.Value)
+	}
+
+	alias := c.newAlias()
+	read := func(i int) string { return alias + "." + columnAlias(i) }
+	isNumbered := node.Ordinality
+	item, err := newItem(p, func() string { return c.unnest(sets, isNumbered) }, alias, functionSource(node, sets, read), node.Alias)
+	if isCorrelated {
+		item.position = func() string {
+			isNumbered = true
+			return read(len(sets))
+		}
+	}
+	return item, err
 }
 
 // functionSource has the columns of some sets. read returns the SQL for the element of one, and after the last for the row's number.
@@ -102,15 +129,18 @@ func (c *compiler) unnest(sets []rowSet, isNumbered bool) string {
 
 // sideBySide returns the outputs for the elements of some lists, and then one that counts the rows if isNumbered.
 func sideBySide(lists []string, isNumbered bool) (columns []string) {
-	var lengths []string
 	for _, list := range lists {
 		columns = append(columns, "unnest("+list+")")
-		lengths = append(lengths, "len("+list+")")
 	}
 	if isNumbered {
-		columns = append(columns, "unnest(generate_series(1, greatest("+strings.Join(lengths, ", ")+")))")
+		columns = append(columns, elementNumbers(lists))
 	}
 	return columns
+}
+
+// elementNumbers returns an output that counts the rows of some lists, which stand side by side.
+func elementNumbers(lists []string) string {
+	return "unnest(generate_series(1, greatest(len(" + strings.Join(lists, "), len(") + "))))"
 }
 
 // rowSets returns one set, or one for each argument of unnest.

@@ -18,6 +18,7 @@ type grouping struct {
 	keys    []groupKey
 	outputs []string          // the layer's select list
 	names   map[string]string // of the outputs, by their SQL
+	forms   *forms
 }
 
 type groupKey struct {
@@ -48,6 +49,7 @@ func (c *compiler) group(sel *selection) error {
 	}
 
 	g := &grouping{alias: c.newAlias(), names: map[string]string{}}
+	g.forms = sel.scope.level.newForms(g.alias)
 	groupBy, err := c.groupItems(sel, g, sel.node.GroupClause)
 	if err != nil {
 		return err
@@ -74,7 +76,8 @@ func (c *compiler) group(sel *selection) error {
 		if len(g.keys) == 0 {
 			g.add("count(*)") // It makes one group of all rows, even if no aggregate is read.
 		}
-		return fmt.Sprintf(" FROM (SELECT %s%s%s) AS %s%s", strings.Join(g.outputs, ", "), rows(), groupBy, g.alias, having)
+		groups := fmt.Sprintf("(SELECT %s%s%s) AS %s", strings.Join(g.outputs, ", "), rows(), groupBy, g.alias)
+		return " FROM " + g.forms.addTo(groups) + having
 	}
 	return nil
 }
@@ -90,7 +93,9 @@ func (g *grouping) add(sql string) string {
 
 // compute has the layer compute a value, and returns it as the clauses above read it.
 func (g *grouping) compute(v builtin.Value) builtin.Value {
-	return builtin.Value{SQL: g.alias + "." + g.add(v.SQL), Type: v.Type}
+	computed := builtin.Value{SQL: g.alias + "." + g.add(v.SQL), Type: v.Type}
+	g.forms.note(computed)
+	return computed
 }
 
 func (c *compiler) groupItems(sel *selection, g *grouping, nodes []*ast.Node) (string, error) {

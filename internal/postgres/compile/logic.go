@@ -122,9 +122,10 @@ func (c *compiler) booleanTest(s *scope, node *ast.BooleanTest) (builtin.Value, 
 	return truth("%s %s", operand, booleanTests[node.Booltesttype]), err
 }
 
-// withoutSets returns the scope for the branches of CASE or COALESCE.
-func (s *scope) withoutSets(construct string) *scope {
+// branches returns the scope for those of CASE or COALESCE.
+func (s *scope) branches(construct string) *scope {
 	inner := *s
+	inner.clause.isBranch = true
 	inner.clause.allowsSets = false
 	if s.clause.allowsSets {
 		inner.clause.name = construct
@@ -133,7 +134,7 @@ func (s *scope) withoutSets(construct string) *scope {
 }
 
 func (c *compiler) caseExpression(s *scope, node *ast.CaseExpr) (_ builtin.Value, err error) {
-	s = s.withoutSets("CASE")
+	s = s.branches("CASE")
 	var subject builtin.Value
 	if node.Arg != nil {
 		subject, err = c.resolved(s, node.Arg)
@@ -207,7 +208,7 @@ func sqlOf(values []builtin.Value) []string {
 }
 
 func (c *compiler) coalesce(s *scope, node *ast.CoalesceExpr) (builtin.Value, error) {
-	values, err := c.expressions(s.withoutSets("COALESCE"), node.Args)
+	values, err := c.expressions(s.branches("COALESCE"), node.Args)
 	if err != nil {
 		return builtin.Value{}, err
 	}

@@ -114,6 +114,12 @@ func (c *compiler) apply(operator string, a, b operand) (builtin.Value, error) {
 	if err != nil {
 		return left, err
 	}
+
+	// Only the fields of two row constructors are cast to common types.
+	hasSameType := func(a, b types.Field) bool { return a.Type.Is(b.Type) }
+	if left.Type.Fields != nil && right.Type.Fields != nil && !slices.EqualFunc(left.Type.Fields, right.Type.Fields, hasSameType) {
+		return left, sqlstate.New(sqlstate.DatatypeMismatch, "cannot compare rows with dissimilar column types")
+	}
 	return c.Call(operator, left, right)
 }
 

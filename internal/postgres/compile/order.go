@@ -42,9 +42,7 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 	for _, column := range inner.columns {
 		expressions = append(expressions, column.value.SQL)
 	}
-	if sel.from == "" {
-		sel.from = sel.rows()
-	}
+	rows := sel.rows()
 
 	q := &query{columns: inner.columns[:o.outputs]}
 	if o.sortsFirst(sel, inner) {
@@ -52,7 +50,7 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 		if err != nil {
 			return nil, err
 		}
-		from := fmt.Sprintf(" FROM (SELECT *%s ORDER BY %s%s) AS %s", sel.from, order, o.limits(), sel.tableAlias)
+		from := fmt.Sprintf(" FROM (SELECT *%s ORDER BY %s%s) AS %s", rows, order, o.limits(), sel.tableAlias)
 
 		// Only the numbering sorts the chosen rows again.
 		inner.sql = selectList(expressions) + from
@@ -65,15 +63,15 @@ func (c *compiler) finish(outer *scope, sel *selection, keepsUnknown bool) (*que
 		return sorted, nil
 	}
 
-	inner.sql = selectList(expressions) + sel.from
+	inner.sql = selectList(expressions) + rows
 	if o.sorted != nil || o.distinct != nil {
 		return o.apply(inner, c.newAlias())
 	}
 
-	q.sql = inner.sql + o.limits()
-	if o.limits() == "" {
-		q.numbered = sel.passOnOrder(expressions)
-	}
+	q.sql = inner.sql
+	q.numbered = sel.passOnOrder(expressions)
+	q.isSorted = q.numbered != nil && sel.scope.level.arrival.hasSorted
+	q.cut(o.limits(), sel.mixesRows())
 	return q, nil
 }
 
@@ -83,7 +81,7 @@ func (c *compiler) outputs(sel *selection, o *ordering, keepsUnknown bool) (*que
 	level := sel.scope.level
 	sortsBySet := false
 	for i, t := range sel.targets {
-		sets := level.sets
+		sets := len(level.sets)
 		v, err := c.value(sel.scope, t)
 		if err == nil && (!keepsUnknown || slices.Contains(o.sorted, i) || slices.Contains(o.distinct, i)) {
 			v, err = c.known(v)
@@ -92,18 +90,18 @@ func (c *compiler) outputs(sel *selection, o *ordering, keepsUnknown bool) (*que
 			return nil, err
 		}
 		inner.columns = append(inner.columns, column{t.name, v})
-		sortsBySet = sortsBySet || (level.sets > sets && slices.Contains(o.sorted, i))
+		sortsBySet = sortsBySet || (len(level.sets) > sets && slices.Contains(o.sorted, i))
 	}
 
 	isDistinctOn := o.distinct != nil && sel.node.DistinctClause[0].GetNode() != nil
 	switch {
-	case level.hasNestedSets && level.sets > 1:
+	case level.hasNestedSets && len(level.sets) > 1:
 		return nil, errNestedSets
-	case level.sets > 0 && !sortsBySet && isDistinctOn && sel.node.SortClause != nil: // PostgreSQL computes these sets last.
+	case len(level.sets) > 0 && !sortsBySet && isDistinctOn && sel.node.SortClause != nil: // PostgreSQL computes these sets last.
 		return nil, builtin.Unsupported("DISTINCT ON with a set-returning function in another output").WithHint("Move DISTINCT ON to a subquery.")
 	}
 
-	o.isStable = o.distinct == nil && (level.sets > 0 || (level.expansions() > 0 && sel.scope.grouping == nil))
+	o.isStable = o.distinct == nil && (len(level.sets) > 0 || (level.expansions() > 0 && sel.scope.grouping == nil))
 	return inner, nil
 }
 
@@ -338,6 +336,7 @@ func (o *ordering) apply(inner *query, alias string) (*query, error) {
 	from := " FROM " + rows + o.limits()
 	q := &query{sql: selectList(outputs) + from, columns: inner.columns[:o.outputs]}
 	if order != "" {
+		q.isSorted = true
 		q.numbered = func() string { return numbering(outputs, order, " FROM (SELECT *"+from+") AS "+alias) }
 	}
 	return q, nil

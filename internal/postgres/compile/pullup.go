@@ -44,6 +44,8 @@ func (q *query) merge(p place, named *source, given *ast.Alias) (*fromItem, erro
 
 	level.conditions = append(level.conditions, q.plain.level.conditions...)
 	level.expandables = append(level.expandables, q.plain.level.expandables...)
+	level.forms = append(level.forms, q.plain.level.forms...)
+	level.arrival.include(q.plain.level.arrival)
 	item := *q.plain.from
 	item.namespace = named.namespace()
 	return &item, err

@@ -14,12 +14,14 @@ import (
 type query struct {
 	sql string
 	// columns have the names and the types. A value's SQL counts only if its type is unknown, since it is then a constant.
-	columns    []column
-	isUnionAll bool   // Its SQL is one, so more can follow without parentheses.
-	plain      *plain // nil unless the query may be merged, in which case each value's SQL counts
+	columns  []column
+	operands []*query // nil unless its SQL is a UNION ALL, so that more can follow without parentheses
+	isSingle bool     // It is known to have at most one row.
+	plain    *plain   // nil unless the query may be merged, in which case each value's SQL counts
 
 	// numbered returns the query with one more column, which has each row's position. It is nil if the rows have no order.
 	numbered func() string
+	isSorted bool // That order comes from an ORDER BY, so the rows should also reach a reader in it.
 }
 
 // as returns the query as a part of FROM.
@@ -95,7 +97,7 @@ func (c *compiler) query(parent *scope, node *ast.SelectStmt, keepsUnknown bool)
 // after returns the query with a WITH clause before it.
 func (q *query) after(with func() string, alias string) *query {
 	prefixed := func(sql string) string { return with() + " SELECT * FROM (" + sql + ") AS " + alias }
-	whole := &query{sql: prefixed(q.sql), columns: q.columns}
+	whole := &query{sql: prefixed(q.sql), columns: q.columns, isSorted: q.isSorted}
 	if q.numbered != nil {
 		whole.numbered = func() string { return prefixed(q.numbered()) }
 	}
@@ -133,12 +135,25 @@ func (c *compiler) values(s *scope, node *ast.SelectStmt) (*query, error) {
 		aliases = append(aliases, columnAlias(i))
 	}
 
+	q.sql = c.valueLists(rows, aliases)
+	if s.mayBeCorrelated() {
+		q.numbered = func() string {
+			numbered := make([][]string, len(rows))
+			for i, row := range rows {
+				numbered[i] = append(row, fmt.Sprint(i))
+			}
+			return c.valueLists(numbered, append(aliases, positionName))
+		}
+	}
+	return c.orderResult(s, q, node)
+}
+
+func (c *compiler) valueLists(rows [][]string, aliases []string) string {
 	lists := make([]string, len(rows))
 	for i, row := range rows {
 		lists[i] = "(" + strings.Join(row, ", ") + ")"
 	}
-	q.sql = fmt.Sprintf("SELECT * FROM (VALUES %s) AS %s(%s)", strings.Join(lists, ", "), c.newAlias(), strings.Join(aliases, ", "))
-	return c.orderResult(s, q, node)
+	return fmt.Sprintf("SELECT * FROM (VALUES %s) AS %s(%s)", strings.Join(lists, ", "), c.newAlias(), strings.Join(aliases, ", "))
 }
 
 // orderResult applies the ORDER BY and LIMIT of a query that is no SELECT, and whose columns are all that they see.
@@ -148,7 +163,9 @@ func (c *compiler) orderResult(s *scope, q *query, node *ast.SelectStmt) (*query
 	}
 
 	alias := c.newAlias()
-	sel := &selection{node: node, from: " FROM " + q.as(alias)}
+	b := &body{query: q}
+	sel := &selection{node: node, rows: func() string { return " FROM (" + b.sql() + ") AS " + alias }}
+	s.level.position = b.position(alias)
 	sel.scope = s.seeing(namespace{columns: q.readAll(alias)}).in("ORDER BY")
 	for _, column := range sel.scope.columns {
 		sel.targets = append(sel.targets, target{name: column.name, column: column, owner: sel.scope})
@@ -159,7 +176,7 @@ func (c *compiler) orderResult(s *scope, q *query, node *ast.SelectStmt) (*query
 // conform returns a query with its columns cast to some types.
 func (c *compiler) conform(q *query, to []types.Type) (*query, error) {
 	alias := c.newAlias()
-	conformed := &query{sql: q.sql}
+	conformed := &query{sql: q.sql, operands: q.operands, isSingle: q.isSingle}
 	var expressions []string
 	isChanged := false
 	for i, t := range to {
@@ -174,9 +191,14 @@ func (c *compiler) conform(q *query, to []types.Type) (*query, error) {
 		conformed.columns = append(conformed.columns, column{q.columns[i].name, builtin.Value{Type: t}})
 	}
 
-	conformed.isUnionAll = q.isUnionAll && !isChanged
 	if isChanged {
+		conformed.operands = nil
 		conformed.sql = selectList(expressions) + " FROM " + q.as(alias)
+	}
+	if q.numbered != nil {
+		conformed.numbered = func() string {
+			return selectList(expressions) + ", " + alias + "." + positionName + " FROM (" + q.numbered() + ") AS " + alias
+		}
 	}
 	return conformed, nil
 }

@@ -61,13 +61,15 @@ type scope struct {
 // level has what the clauses of one SELECT share.
 type level struct {
 	windows []*ast.WindowDef
-	reads   int // counts the references to its columns
-	sets    int // counts the calls of set-returning functions in its outputs
+	reads   int      // counts the references to its columns
+	sets    []string // the lists of the set-returning functions in its outputs
 
 	hasSortedWindow bool
 	hasNestedSets   bool
 	expandables     []*expandable // in its FROM, and in that of the subqueries that it has merged
 	hasGroupingSets bool
+	forms           []*forms // of the same items, and of its groups
+	arrival         arrival
 	position        func() string // that of its FROM
 
 	conditions []string // of its WHERE, after those of the subqueries that it has merged
@@ -78,6 +80,7 @@ type level struct {
 type clause struct {
 	name                      string
 	allowsWindows, allowsSets bool
+	isBranch                  bool // of CASE or COALESCE, which some rows may not take
 
 	// innerSets collects those in the arguments of a set-returning function. It is nil elsewhere.
 	innerSets *[]builtin.Value
@@ -177,6 +180,12 @@ func (s *scope) read(c *column) (builtin.Value, error) {
 		"column %q must appear in the GROUP BY clause or be used in an aggregate function", c.name)
 }
 
+// readFrom returns the value of a column of the scope owner, which is this one or surrounds it.
+func (s *scope) readFrom(owner *scope, c *column) (builtin.Value, error) {
+	v, err := owner.read(c)
+	return s.imported(owner, v), err
+}
+
 func (s *scope) reference(node *ast.ColumnRef) (builtin.Value, error) {
 	parts := names(node.Fields)
 	qualifier := parts[:len(parts)-1]
@@ -192,7 +201,7 @@ func (s *scope) reference(node *ast.ColumnRef) (builtin.Value, error) {
 	case err != nil:
 		return builtin.Value{}, err
 	case column != nil:
-		return owner.read(column)
+		return s.readFrom(owner, column)
 	case len(qualifier) > 0:
 		if _, _, err := s.findSource(qualifier); err != nil {
 			return builtin.Value{}, err
@@ -220,7 +229,7 @@ func (s *scope) wholeRow(qualifier []string) (builtin.Value, error) {
 	values := make([]builtin.Value, len(source.columns))
 	for i, column := range source.columns {
 		fieldNames[i] = column.name
-		values[i], err = owner.read(column)
+		values[i], err = s.readFrom(owner, column)
 		if err != nil {
 			return builtin.Value{}, err
 		}

@@ -18,8 +18,7 @@ type selection struct {
 	scope   *scope   // of the outputs
 	targets []target // the outputs, and then what only ORDER BY or DISTINCT ON reads
 
-	// from has the clauses from FROM on. If it is "", rows returns them once the outputs have been compiled.
-	from string
+	// rows returns the clauses from FROM on, once the outputs have been compiled.
 	rows func() string
 
 	tableAlias string // of the only table in FROM, if each output is a function of one of its rows; otherwise ""
@@ -41,7 +40,7 @@ func (c *compiler) selection(outer *scope, node *ast.SelectStmt, keepsUnknown bo
 		return nil, err
 	}
 	s := outer.seeing(from.namespace)
-	s.level.position = from.position
+	s.level.position = s.level.positionOf(from)
 	if err := s.level.defineWindows(node.WindowClause); err != nil {
 		return nil, err
 	}
@@ -74,10 +73,15 @@ func (c *compiler) selection(outer *scope, node *ast.SelectStmt, keepsUnknown bo
 	}
 
 	q, err := c.finish(outer, sel, keepsUnknown)
-	if err == nil && !isGrouped && isPlain(node, q.columns) {
+	if err != nil {
+		return nil, err
+	}
+
+	q.isSingle = (isGrouped || node.FromClause == nil) && node.GroupClause == nil && s.level.sets == nil
+	if !isGrouped && isPlain(node, q.columns) {
 		q.plain = &plain{from, s.level}
 	}
-	return q, err
+	return q, nil
 }
 
 // conjuncts returns the parts that AND joins in a condition, which may be nil.
@@ -180,7 +184,7 @@ func (c *compiler) value(s *scope, t target) (builtin.Value, error) {
 	case t.owner.level == s.level:
 		return s.read(t.column)
 	}
-	return t.owner.read(t.column)
+	return s.readFrom(t.owner, t.column)
 }
 
 // columnOf returns the column that a target merely names, or nil.

@@ -40,7 +40,15 @@ func (c *compiler) setOperation(s *scope, node *ast.SelectStmt) (*query, error) 
 	if err != nil {
 		return nil, err
 	}
-	return c.orderResult(s, &query{sql: sql, columns: left.columns, isUnionAll: node.All && node.Op == ast.SetOperation_SETOP_UNION}, node)
+	q := &query{sql: sql, columns: left.columns}
+	if node.All && node.Op == ast.SetOperation_SETOP_UNION {
+		q.operands = []*query{left, right}
+		if left.operands != nil {
+			q.operands = append(left.operands, right)
+		}
+		q.numbered = c.appended(s, q.operands)
+	}
+	return c.orderResult(s, q, node)
 }
 
 func (c *compiler) commonTypes(operator string, left, right *query) ([]types.Type, error) {
@@ -80,7 +88,7 @@ func (c *compiler) combine(node *ast.SelectStmt, left, right *query) (string, er
 	operator := operatorName(node)
 	isUnion := node.Op == ast.SetOperation_SETOP_UNION
 	switch {
-	case node.All && isUnion && left.isUnionAll: // DuckDB limits the nesting.
+	case node.All && isUnion && left.operands != nil: // DuckDB limits the nesting.
 		return fmt.Sprintf("%s UNION ALL (%s)", left.sql, right.sql), nil
 	case node.All && (isUnion || !left.hasKeys()):
 		return fmt.Sprintf("(%s) %s ALL (%s)", left.sql, operator, right.sql), nil

@@ -7,6 +7,7 @@ import (
 	"github.com/sqlc-dev/oliphant/ast"
 
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
+	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 )
 
@@ -31,20 +32,35 @@ func (c *compiler) subLink(s *scope, node *ast.SubLink, isCondition bool) (built
 
 	t := q.columns[0].value.Type
 	switch {
+	case node.SubLinkType != ast.SubLinkType_ARRAY_SUBLINK && s.clause.isBranch && !q.isSingle:
+		return c.onlyRow(q), nil
 	case node.SubLinkType != ast.SubLinkType_ARRAY_SUBLINK:
 		return builtin.Value{SQL: "(" + q.sql + ")", Type: t}, nil
 	case t.Element != nil:
 		return builtin.Value{}, builtin.ErrDimensions
 	}
 
-	// The rows are numbered, since DuckDB's threads would each collect a part of them.
-	alias := c.newAlias()
-	sql := "(SELECT coalesce(list(c1 ORDER BY n), CAST([] AS " + t.Array().DuckDB() + ")) FROM (SELECT " +
-		alias + ".c1, row_number() OVER () AS n FROM " + q.as(alias) + "))"
-	if node.Subselect.GetSelectStmt().SortClause != nil {
-		sql = "(CAST(ARRAY(" + q.sql + ") AS " + t.Array().DuckDB() + "))" // DuckDB moves the ORDER BY into its aggregate.
+	arrayType := t.Array().DuckDB()
+	if node.Subselect.GetSelectStmt().SortClause != nil { // DuckDB moves the ORDER BY into its aggregate.
+		return builtin.Value{SQL: "(CAST(ARRAY(" + q.sql + ") AS " + arrayType + "))", Type: t.Array()}, nil
 	}
+
+	// The rows are numbered, since DuckDB's threads would each collect a part of them.
+	rows := "SELECT *, row_number() OVER () AS " + positionName + " FROM " + q.as(c.newAlias())
+	if q.numbered != nil {
+		rows = q.numbered()
+	}
+	sql := "(SELECT coalesce(list(c1 ORDER BY " + positionName + "), CAST([] AS " + arrayType + ")) FROM (" + rows + "))"
 	return builtin.Value{SQL: sql, Type: t.Array()}, nil
+}
+
+// onlyRow returns a subquery's value, and fails for several rows only where it is read. DuckDB would fail in any case.
+func (c *compiler) onlyRow(q *query) builtin.Value {
+	alias := c.newAlias()
+	summary := "(SELECT {'count': count(*), 'value': first(" + alias + ".c1)} FROM " + q.as(alias) + ")"
+	checked := builtin.Check("$1['count'] > 1", sqlstate.CardinalityViolation,
+		"more than one row returned by a subquery used as an expression", "$1['value']")
+	return builtin.Value{SQL: builtin.Expand(checked, summary), Type: q.columns[0].value.Type}
 }
 
 // comparisonWithRow compares a row constructor with the only row of a query.

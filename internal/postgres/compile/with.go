@@ -32,7 +32,7 @@ func (t *commonTable) definition() string {
 
 // reading returns the table as it stands in FROM. DuckDB keeps the rows of a shared one in no order.
 func (t *commonTable) reading() string {
-	if !t.isShared || t.query.numbered == nil {
+	if !t.isShared || !t.query.isSorted {
 		return t.name
 	}
 	return "(SELECT * FROM " + t.name + " ORDER BY " + t.position(t.name)() + ")"
@@ -174,6 +174,7 @@ func (c *compiler) recursiveTable(s *scope, table *commonTable, node *ast.Common
 	if err != nil {
 		return err
 	}
+	table.query.numbered = nil
 	if !union.All && table.query.hasKeys() {
 		return builtin.Unsupported("a recursive UNION without ALL over numeric, character or jsonb")
 	}

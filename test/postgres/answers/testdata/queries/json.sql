@@ -75,6 +75,28 @@ SELECT id, context->>'at', context->'code', context->>'code' FROM visits ORDER B
 -- the elements of a list of objects
 SELECT id, sum((i->>'price')::numeric) FROM visits, jsonb_array_elements(items) i GROUP BY id ORDER BY id
 
--- an empty array cannot be asked for an array from a column
--- differs (What is refused): ends with 0A000, not rows
+-- an empty array is asked for an array from a column
 SELECT '[]'::jsonb @> items FROM visits WHERE id = 2
+
+-- changes at a path with an index
+SELECT jsonb_set(items, '{0,price}', '1'), jsonb_set(items, '{9}', '1'), items #- '{-1,sku}', context #- '{utm,source}',
+    jsonb_insert(items, '{0}', '"first"'), jsonb_insert(items, '{0}', '"second"', true)
+FROM visits ORDER BY id
+
+-- a contained value from a column
+SELECT items @> jsonb_path_query_array(items, '$[last]'), labels <@ '{"app.name": "cart", "Zone": "a", "x": 1}', context @> (context - 'page')
+FROM visits ORDER BY id
+
+-- rows and arrays as JSON in lines
+SELECT row_to_json(d, true), array_to_json(scores, true), json_strip_nulls(row_to_json(d)), json_object(ARRAY['name', name])
+FROM (SELECT id, name, car, scores FROM drivers) AS d ORDER BY id
+
+-- an array as the last arguments
+SELECT concat_ws('-', VARIADIC scores), concat(VARIADIC scores), jsonb_extract_path_text(car, VARIADIC ARRAY['make']) FROM drivers ORDER BY id
+
+-- a field with a length
+SELECT id, sku FROM visits, jsonb_to_recordset(items) AS item(sku varchar(3)) ORDER BY 1, 2
+
+-- a field that is too long
+-- fails: 22001
+SELECT * FROM jsonb_to_record('{"sku": "abcd"}') AS item(sku varchar(3))

@@ -118,3 +118,35 @@ SELECT array_agg(id) FROM (WITH sorted AS (SELECT id FROM trips ORDER BY id DESC
 
 -- the nearest records for each outer row
 SELECT d.id, (SELECT json_agg(v) FROM (SELECT id, labels FROM visits ORDER BY abs(id - d.id), id LIMIT 2) AS v) FROM drivers AS d ORDER BY 1
+
+-- a subquery with several rows in a branch that no row takes
+SELECT id, CASE WHEN id > 100 THEN (SELECT id FROM trips) END, coalesce(name, (SELECT city FROM trips WHERE driver_id = drivers.id))
+FROM drivers WHERE name IS NOT NULL ORDER BY 1
+
+-- a subquery with several rows in a branch that a row takes
+-- fails: 21000
+SELECT CASE WHEN id > 1 THEN (SELECT id FROM trips) END FROM drivers
+
+-- equal outer values with different texts
+SELECT (SELECT zero::text FROM drivers WHERE id = 1), (SELECT started + span FROM trips WHERE id = 1), l.spans
+FROM (VALUES (1, 0::float8, interval '1 day'), (2, '-0', '24 hours')) AS v(n, zero, span),
+    LATERAL (SELECT ARRAY[span] AS spans FROM drivers WHERE id = 1) AS l
+ORDER BY n
+
+-- equal aggregates with different texts in a subquery
+SELECT (SELECT max(span)::text FROM drivers WHERE id = 1), count(*)
+FROM (VALUES (1, interval '1 day'), (2, '24 hours')) AS v(n, span) GROUP BY n ORDER BY n
+
+-- a table's row against a row of other types
+-- fails: 42804
+SELECT * FROM (SELECT id, driver_id FROM trips) AS pair WHERE pair IN (ROW(1, 1))
+
+-- a result without columns
+SELECT FROM trips
+
+-- rows as results
+SELECT ROW(id, words, bytes, moment, texts, pair, ROW(flag, money, interval '1 day')), ARRAY[ROW(id, token), NULL], NULL::record
+FROM edges ORDER BY id
+
+-- the mode and the distinct values of many rows
+SELECT mode() WITHIN GROUP (ORDER BY (n % 777)::text), cardinality(array_agg(DISTINCT n / 7.0)) FROM generate_series(1, 30000) AS n

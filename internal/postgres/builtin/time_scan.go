@@ -29,6 +29,7 @@ type scannedField struct {
 var scannedFields = map[string]scannedField{
 	"YYYY": {name: "year", digits: 4}, "YY": {name: "shortyear", digits: 2}, "MM": {name: "month", digits: 2},
 	"DD": {name: "day", digits: 2}, "DDD": {name: "yearday", digits: 3},
+	"IYYY": {name: "isoyear", digits: 4}, "IW": {name: "isoweek", digits: 2}, "ID": {name: "isoday", digits: 1},
 	"HH24": {name: "hour", digits: 2}, "HH12": {name: "shorthour", digits: 2}, "HH": {name: "shorthour", digits: 2},
 	"MI": {name: "minute", digits: 2}, "SS": {name: "second", digits: 2},
 	"MS": {name: "fraction", digits: 3}, "US": {name: "fraction", digits: 6},
@@ -93,7 +94,18 @@ func scanner(patterns []timePattern) (source string, names []string, err error) 
 			return "", nil, Unsupported("a template for reading that sets a field twice")
 		}
 	}
+	if hasAny(names, "isoyear isoweek isoday") && !isWeekDate(names) {
+		return "", nil, Unsupported("a template for reading that lacks IYYY or IW beside the other, or mixes them with other parts of a date")
+	}
 	return `^(?is) *` + source + `(?:\D.*)?` + strings.Repeat(")?", len(patterns)) + `$`, names, nil
+}
+
+func hasAny(names []string, wanted string) bool {
+	return slices.ContainsFunc(strings.Fields(wanted), func(name string) bool { return slices.Contains(names, name) })
+}
+
+func isWeekDate(names []string) bool {
+	return hasAny(names, "isoyear") && hasAny(names, "isoweek") && !hasAny(names, "year shortyear month monthname day yearday weekday")
 }
 
 func scanTime(c *Call) (string, error) {
@@ -142,7 +154,18 @@ func (s scanned) number(name, otherwise string) string {
 	return "coalesce(CAST(nullif(" + s.text(name) + ", '') AS BIGINT), " + otherwise + ")"
 }
 
+// weekDate counts from the Monday of the first week, which is the one with January 4.
+func (s scanned) weekDate() string {
+	const date = "$1 + CAST(7 * ($2 - 1) + $3 - isodow($1) AS INTEGER)"
+	return Expand(checkFields("$2 NOT BETWEEN 1 AND 53 OR $3 NOT BETWEEN 1 AND 7", date),
+		makeDate("("+s.number("isoyear", "0")+")", "1", "4"), s.number("isoweek", "0"), s.number("isoday", "1"))
+}
+
 func (s scanned) date() string {
+	if s.has("isoweek") {
+		return s.weekDate()
+	}
+
 	year := s.number("year", "-1")
 	if s.has("shortyear") {
 		year = "coalesce(1970 + (" + s.number("shortyear", "NULL") + " + 30) % 100, -1)"

@@ -64,6 +64,10 @@ func (c *compiler) operation(s *scope, node *ast.A_Expr) (builtin.Value, error) 
 		return c.comparisonWithRow(s, name, node.Lexpr, link)
 	}
 
+	if rows := rowsOfArray(node); rows != nil {
+		return c.subLink(s, rows, false)
+	}
+
 	nodes := []*ast.Node{node.Lexpr, node.Rexpr}
 	if list := node.Rexpr.GetList(); list != nil {
 		nodes = append(nodes[:1], list.Items...)
@@ -95,6 +99,16 @@ func (c *compiler) operation(s *scope, node *ast.A_Expr) (builtin.Value, error) 
 		return c.quantified(name, left, right, node.Kind == ast.A_Expr_Kind_AEXPR_OP_ALL)
 	}
 	return c.apply(name, o[0], o[1])
+}
+
+// rowsOfArray returns x = ANY (SELECT ...) for x = ANY (ARRAY(SELECT ...)), since a join is faster. It returns nil for all else.
+func rowsOfArray(node *ast.A_Expr) *ast.SubLink {
+	link := node.Rexpr.GetSubLink()
+	isAny := node.Kind == ast.A_Expr_Kind_AEXPR_OP_ANY && builtinName(node.Name) == "="
+	if !isAny || link.GetSubLinkType() != ast.SubLinkType_ARRAY_SUBLINK || node.Lexpr.GetRowExpr() != nil {
+		return nil
+	}
+	return &ast.SubLink{SubLinkType: ast.SubLinkType_ANY_SUBLINK, Testexpr: node.Lexpr, Subselect: link.Subselect}
 }
 
 func (c *compiler) wholes(a, b operand) (left, right builtin.Value, err error) {
@@ -296,14 +310,17 @@ func (c *compiler) arrayFor(operator string, subject, array builtin.Value) (buil
 	return c.Cast(array, f.Args[1].Array(), builtin.Implicit)
 }
 
+func isMembership(operator string, isAll bool) bool {
+	return (operator == "=" && !isAll) || (operator == "<>" && isAll)
+}
+
 // maxListed is the number of elements up to which a constant array is written out, so that DuckDB can skip files by them.
 const maxListed = 200
 
 func (c *compiler) quantifiedConstant(operator string, subject, array builtin.Value, isAll bool) (builtin.Value, error) {
 	texts, err := types.SplitTextArray(*array.Constant)
-	isMembership := (operator == "=" && !isAll) || (operator == "<>" && isAll)
 	switch {
-	case err != nil || len(texts) == 0, len(texts) > maxListed && !isMembership:
+	case err != nil || len(texts) == 0, len(texts) > maxListed && !isMembership(operator, isAll):
 		return c.quantifiedList(operator, subject, array, isAll)
 	case len(texts) > maxListed:
 		elements := &query{sql: selectList([]string{"unnest(" + array.SQL + ")"}), columns: []column{{value: builtin.Value{Type: *array.Type.Element}}}}
@@ -331,7 +348,7 @@ func (c *compiler) quantifiedConstant(operator string, subject, array builtin.Va
 		conditions = append(conditions, v.SQL)
 
 		// A numeric's key depends on its scale, so only other types can stand in a list.
-		if isMembership && !element.Type.Is(types.Numeric) {
+		if isMembership(operator, isAll) && !element.Type.Is(types.Numeric) {
 			left, right, _ := c.OperandKeys(operator, subject, element) // The call has passed.
 			subjectKey = left
 			keys = append(keys, right)
@@ -350,6 +367,12 @@ func (c *compiler) quantifiedConstant(operator string, subject, array builtin.Va
 }
 
 func (c *compiler) quantifiedList(operator string, subject, array builtin.Value, isAll bool) (_ builtin.Value, err error) {
+	// DuckDB searches a list many times faster than it applies a lambda to each element.
+	if isMembership(operator, isAll) && subject.Type.Is(*array.Type.Element) && subject.Type.Is(types.Int4, types.Int8, types.Text, types.UUID) {
+		const template = "CASE WHEN list_contains($1, $2) THEN %t WHEN len($1) = 0 OR ($2 IS NOT NULL AND list_count($1) = len($1)) THEN %t END"
+		return truth("%s", builtin.Expand(fmt.Sprintf(template, !isAll, isAll), array.SQL, subject.SQL)), nil
+	}
+
 	results := builtin.Let(func(names ...string) string {
 		if subject.Constant == nil && !subject.Type.Is(types.Unknown) {
 			subject = builtin.Value{SQL: names[0], Type: subject.Type}

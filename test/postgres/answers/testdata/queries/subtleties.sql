@@ -150,3 +150,8 @@ FROM edges ORDER BY id
 
 -- the mode and the distinct values of many rows
 SELECT mode() WITHIN GROUP (ORDER BY (n % 777)::text), cardinality(array_agg(DISTINCT n / 7.0)) FROM generate_series(1, 30000) AS n
+
+-- membership in an array from a column or a subquery
+SELECT id, large = ANY (numbers), large <> ALL (numbers), words = ANY (texts), NULL::bigint = ANY (numbers),
+    small = ANY (ARRAY(SELECT small FROM edges WHERE id < 3)), small = ANY (ARRAY(SELECT small FROM edges WHERE false))
+FROM edges ORDER BY id

@@ -135,3 +135,7 @@ FROM trips ORDER BY id
 
 -- the modifier of an interval says what a bare number means
 SELECT interval '90' day, interval '1:30' minute to second, interval '1-2' year to month, interval '1 2:03:04.567' day to second(1)
+
+-- reading a week of the ISO year
+SELECT to_date(to_char(hired, 'IYYY-IW'), 'IYYY-IW'), to_date(to_char(hired, 'IYYYIWID'), 'IYYYIWID'), to_date('2021-W53', 'IYYY-"W"IW')
+FROM drivers ORDER BY id

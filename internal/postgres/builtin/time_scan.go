@@ -95,7 +95,7 @@ func scanner(patterns []timePattern) (source string, names []string, err error) 
 		}
 	}
 	if hasAny(names, "isoyear isoweek isoday") && !isWeekDate(names) {
-		return "", nil, Unsupported("a template for reading that lacks IYYY or IW beside the other, or mixes them with other parts of a date")
+		return "", nil, Unsupported("a template for reading with only one of IYYY and IW, or with other parts of a date besides them")
 	}
 	return `^(?is) *` + source + `(?:\D.*)?` + strings.Repeat(")?", len(patterns)) + `$`, names, nil
 }

@@ -61,7 +61,7 @@ var descriptions = map[string]string{
 	`SELECT "driverName" + 1 FROM trips`:          "42883 at 21",
 	"SELECT nope(1)":                              "42883 at 8",
 	"SELECT to_tsvector('a')":                     "0A000 at 8",
-	"SELECT jsonb_path_exists(NULL, NULL, NULL)":    "0A000 at 8",
+	"SELECT jsonb_path_exists(NULL, NULL, NULL)":  "0A000 at 8",
 	"SELECT round(1.5::float8, 2)":                "42883 at 8",
 	"SELECT '1'::money":                           "0A000 at 13",
 	"SELECT * FROM trips FOR UPDATE":              "25006 at 0",

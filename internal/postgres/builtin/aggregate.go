@@ -133,6 +133,7 @@ func aggregates() []Entry {
 			{"aggregate bool_or(bool) bool", aggregate("bool_or")},
 			{"aggregate array_agg(anyelement) anyarray", func(c *Call) (string, error) { return c.Aggregate("list", "$1"), nil }},
 			{"aggregate string_agg(text, text) text", joinTexts},
+			{"aggregate string_agg(bytea, bytea) bytea", joinBytes},
 
 			{"ordered mode(anyelement) anyelement", mode},
 			{"ordered percentile_disc(float8, anyelement) anyelement", percentile(false)},
@@ -269,9 +270,19 @@ func joinTexts(c *Call) (string, error) {
 		return c.Aggregate("string_agg", "$1", Quote(*separator.Constant)), nil
 	}
 
-	// Each row has its own separator, which the first one loses.
-	parts := c.Aggregate("list", "CASE WHEN $1 IS NOT NULL THEN [coalesce($2, ''), $1] END")
-	return Expand("CASE WHEN list_count($1) > 0 THEN array_to_string(flatten($1)[2:], '') END", parts), nil
+	// Each row has its own separator.
+	return joinParts(c.Aggregate("list", "CASE WHEN $1 IS NOT NULL THEN [coalesce($2, ''), $1] END")), nil
+}
+
+// joinBytes joins the digits of the bytes, since DuckDB joins only texts.
+func joinBytes(c *Call) (string, error) {
+	parts := c.Aggregate("list", "CASE WHEN $1 IS NOT NULL THEN [coalesce(hex($2), ''), hex($1)] END")
+	return "unhex(" + joinParts(parts) + ")", nil
+}
+
+// joinParts joins a list of pairs, each of a separator and a text. The first pair loses its separator.
+func joinParts(parts string) string {
+	return Expand("CASE WHEN list_count($1) > 0 THEN array_to_string(flatten($1)[2:], '') END", parts)
 }
 
 // sortedValues lists those of WITHIN GROUP without NULLs. It is NULL if there are none.

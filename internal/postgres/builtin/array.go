@@ -74,8 +74,8 @@ func (e *Env) longArray(texts [][]byte, element types.Type) (string, error) {
 }
 
 func parseArray(c *Call) (string, error) {
-	const element = `"(?:[^"\\]|\\.)*"|[^"\\{},\s](?:[^"\\{},]*[^"\\{},\s])?`
-	const syntax = `(?s)\s*\{\s*(?:(?:` + element + `)\s*(?:,\s*(?:` + element + `)\s*)*)?\}\s*`
+	const element = `"(?:[^"\\]|\\.)*"|[^"\\{},\s\v](?:[^"\\{},]*[^"\\{},\s\v])?`
+	const syntax = `(?s)[\s\v]*\{[\s\v]*(?:(?:` + element + `)[\s\v]*(?:,[\s\v]*(?:` + element + `)[\s\v]*)*)?\}[\s\v]*`
 	texts := Check("NOT regexp_full_match($1, '"+syntax+"')", sqlstate.InvalidTextRepresentation, "malformed array literal",
 		`list_transform(regexp_extract_all($1, '(?s)`+element+`'), lambda piece:
 			CASE WHEN piece ^@ '"' THEN regexp_replace(piece[2:-2], '(?s)\\(.)', '\1', 'g') WHEN lower(piece) <> 'null' THEN piece END)`)

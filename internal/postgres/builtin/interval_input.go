@@ -156,7 +156,7 @@ func readSpan(text string, modifier int32) (span, error) {
 			}
 		}
 	} else {
-		r.readFields(strings.ToLower(strings.Trim(text, spaces)), modifier)
+		r.readFields(strings.ToLower(strings.Trim(text, types.Spaces)), modifier)
 	}
 
 	switch {

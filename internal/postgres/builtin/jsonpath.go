@@ -52,7 +52,7 @@ func (c *Call) pathItems() (string, error) {
 	r.skip("lax ")
 	r.expect("$")
 	items := r.steps(c.Expand("CASE WHEN $1 IS NOT NULL THEN [$1] END"))
-	if r.isWrong || strings.TrimSpace(r.rest) != "" {
+	if r.isWrong || strings.Trim(r.rest, types.Spaces) != "" {
 		return "", Unsupported("the JSON path %.100q", path).
 			WithHint(`A path can have the steps .key, ."key", [0], [last] and [*], and filters such as ? (@.a > 1 && @.b == "x").`)
 	}
@@ -61,7 +61,7 @@ func (c *Call) pathItems() (string, error) {
 
 // skip reports whether a token comes next, and passes it if so.
 func (r *pathReader) skip(token string) (found bool) {
-	r.rest, found = strings.CutPrefix(strings.TrimSpace(r.rest), token)
+	r.rest, found = strings.CutPrefix(strings.Trim(r.rest, types.Spaces), token)
 	return found
 }
 

@@ -16,11 +16,8 @@ import (
 
 func init() { registerTypes(numberBehaviors, numberCasts) }
 
-// spaces are those that an input function skips.
-const (
-	spaces    = " \t\n\r\f\v"
-	spacesSQL = `[ \t\n\r\f\v]*`
-)
+// spacesSQL matches any number of types.Spaces.
+const spacesSQL = `[ \t\n\r\f\v]*`
 
 func numberBehaviors() map[string]behavior {
 	plain := SQL("CAST($1 AS VARCHAR)")
@@ -88,7 +85,7 @@ func errRange(t types.Type, text string) error {
 
 func readInteger(t types.Type) func(*Env, string) (string, error) {
 	return func(_ *Env, text string) (string, error) {
-		n, err := strconv.ParseInt(strings.Trim(text, spaces), 10, 8*int(t.Size))
+		n, err := strconv.ParseInt(strings.Trim(text, types.Spaces), 10, 8*int(t.Size))
 		switch {
 		case errors.Is(err, strconv.ErrRange):
 			return "", errRange(t, text)
@@ -100,7 +97,7 @@ func readInteger(t types.Type) func(*Env, string) (string, error) {
 }
 
 func readOID(_ *Env, text string) (string, error) {
-	n, err := strconv.ParseInt(strings.Trim(text, spaces), 10, 64)
+	n, err := strconv.ParseInt(strings.Trim(text, types.Spaces), 10, 64)
 	switch {
 	case err != nil:
 		return "", invalidText(types.OID, text)
@@ -128,7 +125,7 @@ func readFloat(t types.Type) func(*Env, string) (string, error) {
 			return "", invalidText(t, text)
 		}
 
-		f, err := strconv.ParseFloat(strings.Trim(text, spaces), 8*int(t.Size))
+		f, err := strconv.ParseFloat(strings.Trim(text, types.Spaces), 8*int(t.Size))
 		digits, _, _ := strings.Cut(strings.ToLower(text), "e")
 		if err != nil || (f == 0 && strings.ContainsAny(digits, "123456789")) {
 			return "", errRange(t, text)
@@ -195,7 +192,7 @@ var (
 )
 
 func readBool(_ *Env, text string) (string, error) {
-	word := strings.ToLower(strings.Trim(text, spaces))
+	word := strings.ToLower(strings.Trim(text, types.Spaces))
 	if !slices.Contains(trueTexts, word) && !slices.Contains(falseTexts, word) {
 		return "", invalidText(types.Bool, text)
 	}

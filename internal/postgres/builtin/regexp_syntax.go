@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/postgres/types"
 )
 
 // This file translates PostgreSQL's regular expressions to RE2's, and refuses what that lacks.
@@ -196,7 +197,7 @@ func (r *regexpReader) fail(err error) {
 
 func (r *regexpReader) skipComments() {
 	for r.isExpanded && !r.isQuoted {
-		r.rest = strings.TrimLeft(r.rest, spaces)
+		r.rest = strings.TrimLeft(r.rest, types.Spaces)
 		if !r.skip("#") {
 			return
 		}

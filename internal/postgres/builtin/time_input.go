@@ -91,7 +91,7 @@ func errMomentRange(text string) error {
 }
 
 func (e *Env) readMoment(text string, t types.Type) (m moment, err error) {
-	word := strings.ToLower(strings.Trim(text, spaces))
+	word := strings.ToLower(strings.Trim(text, types.Spaces))
 	switch {
 	case word == "now":
 		return momentAt(e.TransactionStart.In(e.location())), nil
@@ -99,7 +99,7 @@ func (e *Env) readMoment(text string, t types.Type) (m moment, err error) {
 		return momentAt(time.Unix(0, 0).UTC()), nil
 	}
 
-	parts := matchMoment(strings.Trim(text, spaces))
+	parts := matchMoment(strings.Trim(text, types.Spaces))
 	if parts == nil || !hasPartsOf(t, parts) {
 		return m, errMomentSyntax(t, text)
 	}
@@ -204,7 +204,7 @@ func (e *Env) readZone(name string) (*time.Location, error) {
 
 func readTime(t types.Type) func(*Env, string) (string, error) {
 	return func(e *Env, text string) (string, error) {
-		word := strings.ToLower(strings.Trim(text, spaces))
+		word := strings.ToLower(strings.Trim(text, types.Spaces))
 		if (word == "infinity" || word == "-infinity") && !t.Is(types.Time) {
 			return fmt.Sprintf("CAST('%s' AS %s)", word, t.DuckDB()), nil
 		}

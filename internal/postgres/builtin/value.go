@@ -46,7 +46,7 @@ func (v Value) Int() (_ int, isConstant bool) {
 	if v.Constant == nil {
 		return 0, false
 	}
-	n, err := strconv.Atoi(strings.TrimSpace(*v.Constant))
+	n, err := strconv.Atoi(strings.Trim(*v.Constant, types.Spaces))
 	return n, err == nil
 }
 

@@ -101,19 +101,19 @@ var (
 	errMalformedArray = errors.New("the array is malformed, or has more than one dimension")
 
 	// textElement matches an element in quotes or without, and what follows it.
-	textElement = regexp.MustCompile(`^(?s)\s*(?:"((?:[^"\\]|\\.)*)"|((?:[^"\\{},\s]|\\.)(?:[^"\\{},]|\\.)*?))\s*(,|$)`)
+	textElement = regexp.MustCompile(`^(?s)[\s\v]*(?:"((?:[^"\\]|\\.)*)"|((?:[^"\\{},\s\v]|\\.)(?:[^"\\{},]|\\.)*?))[\s\v]*(,|$)`)
 	escaped     = regexp.MustCompile(`(?s)\\(.)`)
 )
 
 // SplitTextArray returns the elements of an array such as {1,"a b",NULL}. nil is NULL.
 func SplitTextArray(text string) (elements [][]byte, _ error) {
-	rest, opens := strings.CutPrefix(strings.TrimSpace(text), "{")
+	rest, opens := strings.CutPrefix(strings.Trim(text, Spaces), "{")
 	rest, closes := strings.CutSuffix(rest, "}")
 	if !opens || !closes {
 		return nil, errMalformedArray
 	}
 
-	for hasMore := strings.TrimSpace(rest) != ""; hasMore; {
+	for hasMore := strings.Trim(rest, Spaces) != ""; hasMore; {
 		match := textElement.FindStringSubmatch(rest)
 		if match == nil {
 			return nil, errMalformedArray

@@ -7,6 +7,9 @@ import (
 )
 
 const (
+	// Spaces are those that an input function skips. The other spaces of Unicode are data.
+	Spaces = " \t\n\r\f\v"
+
 	// NumberSyntax matches a finite number. Its groups are the sign, the whole digits, the fraction after them, a fraction
 	// without whole digits, and the exponent.
 	NumberSyntax = `^[ \t\n\r\f\v]*([-+]?)(?:(\d+)\.?(\d*)|\.(\d+))(?:[eE]([-+]?\d+))?[ \t\n\r\f\v]*$`

@@ -227,6 +227,13 @@ func (g *generator) cast(from, to types.Type, depth int) expression {
 		target = g.oneOf(modifiers)
 	}
 
+	if from.Is(types.JSONB) && (to.Is(types.Bool) || to.Category == 'N') && g.onceIn(2) {
+		scalars := hint{text: func() string { return g.oneOf("true|false") }}
+		if to.Category == 'N' {
+			scalars.text = func() string { return g.oneOf("0|-7|1.5|2.5|-0.50|1e3|32767") }
+		}
+		return combine(to, "CAST(%s AS "+target+")", g.leaf(from, scalars))
+	}
 	if from.Category != 'S' || to.Category == 'S' {
 		return combine(to, "CAST(%s AS "+target+")", g.operand(from, depth))
 	}

@@ -78,6 +78,14 @@ SELECT '{"a":1}'::jsonb || '{"b":2}'::jsonb
 SELECT '{O''Brien,D''Arcy}'::text[], '{[a,b], c d ,"e\"f\\",NULL,"NULL",null,"",g\,h,"{}", (x:y)," z "}'::text[], '{ }'::int[],
     'O''Brien' = ANY ('{O''Brien,D''Arcy}') AS found
 
+-- only the spaces of ASCII surround an element
+SELECT E'{\t\u00a0}'::text[], E'\013{\013a\u2003\013, \u00a0b}\013'::text[], given::text[]
+FROM (VALUES (E'{\t\u00a0}'), (E'\013{\013a\u2003\013, \u00a0b}\013')) AS texts (given) ORDER BY length(given)
+
+-- joined bytes
+SELECT string_agg(part, '\x00' ORDER BY id), string_agg(part, separator ORDER BY id DESC), string_agg(part, NULL) FILTER (WHERE id > 9)
+FROM (VALUES (1, '\xff'::bytea, '\x01'::bytea), (2, NULL, '\x02'), (3, '', NULL), (4, '\x0a0b', '\x04')) AS parts (id, part, separator)
+
 -- a wrong text of an array
 -- fails: 22P02
 SELECT '{a,,"b}'::text[]

@@ -238,11 +238,15 @@ func byFloats(name string, scale func(result string, numbers ...string) string) 
 }
 
 // corrections say how a result $1 changes if its operands $2 and $4 grow by the tiny $3 and $5.
+//
+// A double can lose the fraction or the parity of an exponent, so a power of a negative number reads both from the
+// exponent's text $6.
 var corrections = map[string]string{
-	"exp":   "$1 * (1 + $3)",
-	"ln":    "$1 + $3 / $2",
-	"log":   "$1 + $3 / $2 / ln(10e0)",
-	"power": checkRealPower("$2 < 0 AND $5 <> 0", "CASE WHEN $2 = 0 THEN $1 ELSE $1 * exp($4 * $3 / $2 + ln(abs($2)) * $5) END"),
+	"exp": "$1 * (1 + $3)",
+	"ln":  "$1 + $3 / $2",
+	"log": "$1 + $3 / $2 / ln(10e0)",
+	"power": checkRealPower(`$2 < 0 AND regexp_matches($6, '\.0*[1-9]')`, `CASE WHEN $2 = 0 THEN $1
+		ELSE abs($1) * exp($4 * $3 / $2 + ln(abs($2)) * $5) * CASE WHEN $2 < 0 AND regexp_matches($6, '^-?\d*[13579](\.|$)') THEN -1 ELSE 1 END END`),
 }
 
 // lostDigits is the difference between a number and the double that is nearest to it, or 0 for a very large or small one.
@@ -256,7 +260,7 @@ func (c *Call) refined(name string, floats []Value, numbers []string) string {
 	for i, float := range floats {
 		args = append(args, float.SQL, Expand(lostDigits, numbers[i]))
 	}
-	return Expand(cmp.Or(corrections[name], "$1"), args...)
+	return Expand(cmp.Or(corrections[name], "$1"), append(args, numbers[len(numbers)-1])...)
 }
 
 func leastScale(scale string, numbers ...string) string {

@@ -167,6 +167,9 @@ func (p *printer) number(pattern timePattern, number timeText, mayBeNegative boo
 	switch {
 	case pattern.isTrimmed || number.width == 0:
 		p.add("%d", value)
+	case mayBeNegative && (pattern.keyword == "HH" || pattern.keyword == "HH12"):
+		// PostgreSQL leaves room for the sign of the hours, and so prints -12 hours as 012.
+		p.add("%s", "CASE WHEN hour($1) < 0 THEN printf('%03d', "+value+") ELSE printf('%02d', "+value+") END")
 	case mayBeNegative && pattern.keyword != "DD": // The sign does not count toward the width.
 		p.add("%s", either(value+" < 0", "-", ""))
 		p.add(fmt.Sprintf("%%0%dd", number.width), "abs"+value)

@@ -70,3 +70,11 @@ SELECT round(km::numeric, riders)::float, trunc(fare, t.riders)::float FROM trip
 
 -- a wide sum is compared with a subquery's fractions without rounding them
 SELECT sum(id) IN (SELECT 20.6 FROM trips), sum(id) > ALL (SELECT 20.6 FROM trips), sum(id) BETWEEN 20.6 AND 21.4 FROM trips
+
+-- the sign of a power follows from all digits of its exponent
+SELECT power(-1.0, exponent), (-1) ^ -exponent
+FROM (VALUES (2.00), (3), (31.0), (9007199254740993), (99999999999999999999), (99999999999999999998)) AS exponents (exponent) ORDER BY exponent
+
+-- a negative number to a power whose fraction a double would lose
+-- fails: 2201F
+SELECT power(-1.0, exponent) FROM (VALUES (10000000.00000000000000001)) AS exponents (exponent)

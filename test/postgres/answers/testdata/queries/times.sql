@@ -139,3 +139,7 @@ SELECT interval '90' day, interval '1:30' minute to second, interval '1-2' year 
 -- reading a week of the ISO year
 SELECT to_date(to_char(hired, 'IYYY-IW'), 'IYYY-IW'), to_date(to_char(hired, 'IYYYIWID'), 'IYYYIWID'), to_date('2021-W53', 'IYYY-"W"IW')
 FROM drivers ORDER BY id
+
+-- negative hours on a clock of twelve
+SELECT to_char(span, 'HH HH12 FMHH HH24 HHth')
+FROM (VALUES (interval '-24 hours'), ('-12 hours'), ('-3 hours'), ('-1 minute'), ('12 hours'), (NULL)) AS spans (span) ORDER BY span

@@ -17,6 +17,8 @@ var (
 	SchemaDefaults = Feature{"defaults in the rows of older schemas", 9}
 	LocalEpochs    = Feature{"columns declared as " + localSeconds + " or " + localMicros, 9}
 	NestedTypes    = Feature{"declared types of fields in lists and maps", 9}
+	// Views share their names with topics, and only its refresher may write to a materialized one.
+	Views = Feature{"views", 9}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

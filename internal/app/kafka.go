@@ -48,7 +48,7 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 		Groups: k.groups, Offsets: k.groups, GroupAdmin: groupAdmin{k.groups, &k.shares},
 		Configs: p.store.Configs, Loggers: loggersOf(p.log),
 		Topics: topics{p.store.Topics, p.wakeWorker}, Cluster: p.store.Cluster, Epochs: p.logs, Schema: schema,
-		ACLs: p.acls, Quotas: p.quotas, Txns: transactions, Shares: shares,
+		Views: p.views, ACLs: p.acls, Quotas: p.quotas, Txns: transactions, Shares: shares,
 		Users: p.users, Now: time.Now, Random: rand.Reader, Log: p.log.With(componentKey, "api"),
 		Metrics: p.metrics.API, Validator: validation.New(p.schemas, p.metrics.Validation), Replicas: p.knownReplicas,
 		History: tables.History, Reports: reports, Members: p.members.inSync, Primaries: p.localStore,

@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/operations/recovery/crash"
 	"github.com/korvet-io/korvet/internal/operations/recovery/rewind"
 	"github.com/korvet-io/korvet/internal/operations/tiermove"
@@ -63,6 +64,7 @@ type parts struct {
 	schemas    *schemastore.Store
 	shareStore *sharestore.Store
 	users      *users.Store
+	views      *views.Store
 	acls       *acl.Authorizer // nil: ACLs are off
 	quotas     *quota.Manager  // nil without a broker
 
@@ -127,12 +129,16 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err := p.raiseOldFormat(ctx); err != nil {
 		return err
 	}
+	p.views = views.NewStore(p.redis, views.Options{
+		Namespace: p.cfg.Namespace, Timeout: metadataTimeout(&p.cfg), Log: p.log.With(componentKey, "metadata"),
+	})
 	metadataOptions := p.metadataOptions(schema, listeners)
 	metadataOptions.OnStandby = p.onStandby
 	metadataOptions.LosslessFailover = p.cfg.Redis.Peers.Enabled()
 	metadataOptions.LogServers = func() string { return p.logs.Servers() }
 	metadataOptions.RedisRun = func() string { return p.crashes.RedisRun() }
 	metadataOptions.Safeguards = p.safeguards
+	metadataOptions.IsViewName = p.isViewName
 	p.rewind = p.newRewindWatcher()
 	if p.rewind != nil {
 		metadataOptions.AwaitCatchUp = p.rewind.AwaitTopic
@@ -268,6 +274,7 @@ func (p *parts) run(ctx context.Context) {
 		}
 	})
 	p.runAccess(ctx)
+	p.running.Go(func() { p.views.Run(ctx) })
 	p.running.Go(func() { p.guards.watch(ctx) })
 	p.running.Go(func() { p.followPlacement(ctx) })
 	p.running.Go(func() { p.losses.run(ctx, p.logs, p.localStore.Identity) })
@@ -361,6 +368,11 @@ func (p *parts) closePartial() {
 		p.redis.Close()
 	}
 	p.owner.release()
+}
+
+func (p *parts) isViewName(ctx context.Context, name string) (bool, error) {
+	all, err := p.views.Current(ctx)
+	return all[name] != nil, err
 }
 
 // topicNamed returns a topic from the metadata cache, or nil.

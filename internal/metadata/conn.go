@@ -25,7 +25,8 @@ type conn struct {
 	log     *slog.Logger
 	random  io.Reader
 
-	awaitCatchUp func(ctx context.Context, topic string) error // see Options
+	awaitCatchUp func(ctx context.Context, topic string) error        // see Options
+	isViewName   func(ctx context.Context, name string) (bool, error) // see Options
 
 	healthy    atomic.Bool // the last heartbeat succeeded
 	superseded atomic.Bool // a newer broker has registered under this broker's id
@@ -35,6 +36,7 @@ func newConn(client rueidis.Client, opt Options) *conn {
 	return &conn{
 		redis: client, keys: keyspace(opt.Namespace), scripts: newScripts(),
 		timeout: opt.Timeout, log: opt.Log, random: opt.Random, awaitCatchUp: opt.AwaitCatchUp,
+		isViewName: opt.IsViewName,
 	}
 }
 

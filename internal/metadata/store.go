@@ -37,6 +37,8 @@ type Options struct {
 	// AwaitCatchUp, if set, is called before a topic is created or altered or gets a table. It returns once Redis cannot
 	// have forgotten anything of that name that the object store knows, or else ErrUnavailable.
 	AwaitCatchUp func(ctx context.Context, topic string) error
+	// IsViewName, if set, reports whether an SQL view has a name, which only that view's own table may then get.
+	IsViewName func(ctx context.Context, name string) (bool, error)
 	// CaughtUp, if set, reports whether Redis has been compared with the object store. AwaitCatchUp does not wait for a
 	// store that is down.
 	CaughtUp func() bool
@@ -71,6 +73,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.Safeguards == nil {
 		o.Safeguards = func() *Safeguards { return nil }
+	}
+	if o.IsViewName == nil {
+		o.IsViewName = func(context.Context, string) (bool, error) { return false, nil }
 	}
 	if o.AwaitCatchUp == nil {
 		o.AwaitCatchUp = func(context.Context, string) error { return nil }

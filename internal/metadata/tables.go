@@ -127,6 +127,12 @@ func (reg *TableRegistry) reserve(ctx context.Context, topic *Topic, number int)
 	if number > 1 {
 		name += "_" + strconv.Itoa(number)
 	}
+	if number > 1 || !topic.Config.MaterializedView {
+		if taken, err := reg.conn.isViewName(ctx, name); err != nil || taken {
+			return t, taken, err
+		}
+	}
+
 	folder, err := newTableFolder(name, topic.ID, reg.conn.random)
 	if err != nil {
 		return t, false, err

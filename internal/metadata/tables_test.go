@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -252,5 +253,23 @@ func TestRemoteStorageIsTurnedOnAgainOnceTheOldTableIsDropped(t *testing.T) {
 	}
 	if err != nil {
 		t.Errorf("turned off without the deletion, and on: %v", err)
+	}
+}
+
+func TestOnlyAViewsOwnTableGetsItsName(t *testing.T) {
+	opt := withTables(t, 1)
+	opt.IsViewName = func(_ context.Context, name string) (bool, error) { return name == "a_b" || name == "a_b_2", nil }
+	s := open(t, redistest.Start(t), opt)
+
+	if table := ensure(t, s, create(t, s, "a-b")); table.Name != "a_b_3" {
+		t.Errorf("another topic's table is %s", table.Name)
+	}
+
+	view, err := s.Topics.Create(t.Context(), "a_b", 1, map[string]string{topicconfig.MaterializedViewName: "true"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if table := ensure(t, s, view); table.Name != "a_b" {
+		t.Errorf("the view's table is %s", table.Name)
 	}
 }

@@ -42,7 +42,15 @@ type Caller struct {
 	// Route says for the audit log how the caller came, such as "DELETE /api/v1/topics/{topic}". It is empty on the Kafka
 	// port, and for the console's reads, whose results are cached by caller.
 	Route string
+	// IsRefresher means the broker itself, writing a materialized view. It has all rights and no quota. No login sets it.
+	IsRefresher bool
 }
+
+// RefresherIDPrefix begins the transactional ids that only the refresher may use.
+const RefresherIDPrefix = "korvet-view-"
+
+// Refresher returns the caller as which a broker writes materialized views.
+func Refresher() Caller { return Caller{IsRefresher: true} }
 
 type callerKey struct{}
 

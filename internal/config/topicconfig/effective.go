@@ -16,6 +16,8 @@ type Effective struct {
 	Mirror   bool // only copies of another log's records may be appended, at their own offsets
 	Mirrored bool // the topic is or was a mirror, so its log may have gaps
 
+	MaterializedView bool // only the view's refresher may append
+
 	MaxMessageBytes             int32
 	MaxDecompressedMessageBytes int32
 	LogAppendTime               bool
@@ -92,6 +94,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 	e := Effective{
 		Delete:                      slices.Contains(policies, "delete"),
 		Compact:                     slices.Contains(policies, "compact"),
+		MaterializedView:            MaterializedView(own),
 		MaxMessageBytes:             int32(num("max.message.bytes")),
 		MaxDecompressedMessageBytes: int32(num("max.decompressed.message.bytes")),
 		LogAppendTime:               text("message.timestamp.type") == "LogAppendTime",

@@ -93,6 +93,10 @@ func table() []Setting {
 		{Name: "log.append.timestamp.header", Type: Boolean, Default: "false", Product: true, Effect: Active,
 			Doc: "Adds the header `korvet.log.append.timestamp.ms`, the append time in decimal milliseconds, to " +
 				"records fetched from any tier. The header is not stored. Their batches are always rebuilt."},
+		{Name: MaterializedViewName, Type: Boolean, Default: "false", Product: true, CreationOnly: true, Effect: Active,
+			Doc: "Marks the topic of a materialized view. Only the broker sets it. Clients cannot produce to the topic, add " +
+				"partitions, change its cleanup, retention, columns or schemas, or delete it while the view exists. " +
+				"A copy of the topic is an ordinary one."},
 		{Name: maxCompactionLagMs, Type: Long, Default: longMax, BrokerName: "log.cleaner.max.compaction.lag.ms",
 			Effect: Active, check: atLeast(1),
 			Doc: "Longest time that a record may stay uncompacted after its append, regardless of the dirty ratio."},

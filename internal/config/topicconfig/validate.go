@@ -121,6 +121,9 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 	if err := checkOmitted(own, old); err != nil {
 		return err
 	}
+	if err := s.checkView(topic, own); err != nil {
+		return err
+	}
 	if err := s.checkDeclaredTypes(topic, own); err != nil {
 		return err
 	}

@@ -85,6 +85,7 @@ func (h *produceHandler) produce(c *call, reply func(server.Response, error)) {
 		}
 		if err == nil {
 			p.noteTopic(view.Name)
+			err = c.checkWriter(view.Topic)
 		}
 		for end := at + t.count; at < end; at++ {
 			part := &req.partitions[at]

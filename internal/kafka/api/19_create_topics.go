@@ -77,7 +77,7 @@ func (h *topicHandler) createOne(
 		}
 	}
 
-	plan, err := h.planRequested(c.ctx, t)
+	plan, err := h.planRequested(c, t)
 	if err == nil && plan.partitions > remaining {
 		err = refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 	}
@@ -101,7 +101,7 @@ func (h *topicHandler) createOne(
 }
 
 // planRequested checks one topic of a request. Names are checked first, then the layout, as Kafka does.
-func (h *topicHandler) planRequested(ctx context.Context, t *kmsg.CreateTopicsRequestTopic) (*topicPlan, error) {
+func (h *topicHandler) planRequested(c *call, t *kmsg.CreateTopicsRequestTopic) (*topicPlan, error) {
 	configs := make(map[string]string, len(t.Configs))
 	for i := range t.Configs {
 		if t.Configs[i].Value == nil {
@@ -122,7 +122,11 @@ func (h *topicHandler) planRequested(ctx context.Context, t *kmsg.CreateTopicsRe
 		return nil, refuse(kerr.InvalidReplicationFactor,
 			"Replication factor must be larger than 0, or -1 to use the default value.")
 	}
-	return h.editor.planTopic(ctx, t.Topic, partitions, configs)
+
+	if c.isRefresher() {
+		return h.editor.planTopicOrView(c.ctx, t.Topic, partitions, configs)
+	}
+	return h.editor.planTopic(c.ctx, t.Topic, partitions, configs)
 }
 
 // checkAssignments applies Kafka's rules to a manual assignment: it replaces the partition count and the replication

@@ -71,6 +71,10 @@ func (h *topicHandler) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg
 
 // deleteTopic logs the refusal of a protected topic, because responses have no message before v5.
 func (h *topicHandler) deleteTopic(c *call, t *metadata.Topic) error {
+	if err := h.editor.checkDeletion(c, t); err != nil {
+		return err
+	}
+
 	err := h.topics.Delete(c.ctx, t)
 	if errorCode(err) != kerr.TopicDeletionDisabled.Code {
 		return err

@@ -46,7 +46,7 @@ func checkRecordDeletion(c *call, v *topicView) error {
 	case v.Compact && !v.Delete && !v.Mirror: // A mirror's source may start above 0.
 		return refuse(kerr.PolicyViolation, "topic %q is compacted only", v.Name)
 	}
-	return nil
+	return c.checkWriter(v.Topic)
 }
 
 func (h *logHandler) deleteBefore(

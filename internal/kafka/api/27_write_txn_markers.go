@@ -33,6 +33,8 @@ func (h *transactionHandler) writeTxnMarkers(c *call, req *kmsg.WriteTxnMarkersR
 			return kerr.InvalidRequest
 		case view.Internal() || view.Mirror: // it cannot have a transaction
 			return kerr.InvalidTxnState
+		case view.MaterializedView: // a marker could split a refresh
+			return kerr.PolicyViolation
 		}
 		return h.writeMarker(ctx, view, p, partition.Marker{
 			ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,

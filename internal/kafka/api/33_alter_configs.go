@@ -22,7 +22,7 @@ func (h *configHandler) alterConfigs(c *call, req *kmsg.AlterConfigsRequest) kms
 		if duplicates[resourceKey(change.kind, change.name)] {
 			err = errResourceTwice()
 		} else if err = c.authorizeChange(change); err == nil {
-			err = h.changeConfigs(c.ctx, change, req.ValidateOnly)
+			err = h.changeConfigs(c, change, req.ValidateOnly)
 		}
 		r := kmsg.NewAlterConfigsResponseResource()
 		r.ResourceType, r.ResourceName = requested.ResourceType, requested.ResourceName

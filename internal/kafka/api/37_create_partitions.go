@@ -1,8 +1,6 @@
 package api
 
 import (
-	"context"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,7 +24,7 @@ func (h *topicHandler) createPartitions(c *call, req *kmsg.CreatePartitionsReque
 			reported[t.Topic] = true
 			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
 		} else if err = c.authorize(acl.Topic, t.Topic); err == nil {
-			err = h.addPartitions(c.ctx, t, req.ValidateOnly)
+			err = h.addPartitions(c, t, req.ValidateOnly)
 		}
 		r := kmsg.NewCreatePartitionsResponseTopic()
 		r.Topic = t.Topic
@@ -36,10 +34,12 @@ func (h *topicHandler) createPartitions(c *call, req *kmsg.CreatePartitionsReque
 	return resp
 }
 
-func (h *topicHandler) addPartitions(
-	ctx context.Context, t *kmsg.CreatePartitionsRequestTopic, validateOnly bool,
-) error {
-	return h.editor.alterTopic(ctx, t.Topic, validateOnly, func(cur *metadata.Topic) (int32, map[string]string, error) {
+func (h *topicHandler) addPartitions(c *call, t *kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
+	return h.editor.alterTopic(c.ctx, t.Topic, validateOnly, func(cur *metadata.Topic) (int32, map[string]string, error) {
+		if err := c.checkWriter(cur); err != nil {
+			return 0, nil, err
+		}
+
 		switch {
 		case t.Count == cur.Partitions:
 			return 0, nil, refuse(kerr.InvalidPartitions, "Topic already has %d partition(s).", cur.Partitions)

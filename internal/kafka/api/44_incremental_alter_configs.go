@@ -27,7 +27,7 @@ func (h *configHandler) incrementalAlterConfigs(c *call, req *kmsg.IncrementalAl
 		if duplicates[resourceKey(change.kind, change.name)] {
 			err = errResourceTwice()
 		} else if err = c.authorizeChange(change); err == nil {
-			err = h.changeConfigs(c.ctx, change, req.ValidateOnly)
+			err = h.changeConfigs(c, change, req.ValidateOnly)
 		}
 		r := kmsg.NewIncrementalAlterConfigsResponseResource()
 		r.ResourceType, r.ResourceName = requested.ResourceType, requested.ResourceName

@@ -21,6 +21,7 @@ type Deps struct {
 	Logs       Logs
 	Tier       Tier
 	Topics     Topics
+	Views      Views
 	Cluster    Cluster
 	Epochs     LeaderEpochs
 	Groups     Groups

@@ -47,7 +47,13 @@ func (c *call) authorize(t acl.ResourceType, name string) error {
 
 // require is authorize for an operation that only some requests of a route need.
 func (c *call) require(op acl.Operation, t acl.ResourceType, name string) error {
-	return c.access.Check(c.route.name, op, t, name)
+	if err := c.access.Check(c.route.name, op, t, name); err != nil {
+		return err
+	}
+	if t == acl.TransactionalID && op == acl.Write {
+		return c.checkTransactionalID(name)
+	}
+	return nil
 }
 
 // allowed is like authorize but does not log or count a denial. Use it to filter lists and to try alternatives.

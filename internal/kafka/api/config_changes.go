@@ -34,7 +34,7 @@ func resourceKey(kind kmsg.ConfigResourceType, name string) string {
 }
 
 // changeConfigs applies one resource's change atomically.
-func (h *configHandler) changeConfigs(ctx context.Context, change *configChange, validateOnly bool) error {
+func (h *configHandler) changeConfigs(c *call, change *configChange, validateOnly bool) error {
 	if err := change.check(); err != nil {
 		return err
 	}
@@ -47,16 +47,16 @@ func (h *configHandler) changeConfigs(ctx context.Context, change *configChange,
 			return err
 		}
 		apply := func(t *metadata.Topic) (int32, map[string]string, error) {
-			configs, err := h.changedConfigs(ctx, t, change)
+			configs, err := h.changedConfigs(c, t, change)
 			return t.Partitions, configs, err
 		}
-		return h.editor.alterTopic(ctx, change.name, validateOnly, apply)
+		return h.editor.alterTopic(c.ctx, change.name, validateOnly, apply)
 	case kmsg.ConfigResourceTypeBroker:
-		return h.changeBrokerConfigs(ctx, change, validateOnly)
+		return h.changeBrokerConfigs(c.ctx, change, validateOnly)
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		return h.changeLoggers(change, validateOnly)
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return h.changeGroupConfigs(ctx, change, validateOnly)
+		return h.changeGroupConfigs(c.ctx, change, validateOnly)
 	case kmsg.ConfigResourceTypeClientMetrics:
 		return refuse(kerr.InvalidRequest,
 			"Metrics of clients are not collected in this version: there are no subscriptions.")
@@ -82,9 +82,7 @@ func (c *configChange) check() error {
 }
 
 // changedConfigs returns the topic's overrides after the change.
-func (h *configHandler) changedConfigs(
-	ctx context.Context, t *metadata.Topic, change *configChange,
-) (map[string]string, error) {
+func (h *configHandler) changedConfigs(c *call, t *metadata.Topic, change *configChange) (map[string]string, error) {
 	wanted := map[string]string{}
 	if !change.replaceAll {
 		wanted = h.schema.Chosen(t.Name, t.Configs)
@@ -94,6 +92,10 @@ func (h *configHandler) changedConfigs(
 			return nil, err
 		}
 	}
+
+	if err := h.editor.keepViewSettings(c, t, change, wanted); err != nil {
+		return nil, err
+	}
 	if err := h.editor.checkValueLengths(wanted); err != nil {
 		return nil, err
 	}
@@ -101,10 +103,10 @@ func (h *configHandler) changedConfigs(
 	if err != nil {
 		return nil, refuse(kerr.InvalidConfig, "%v", err)
 	}
-	if err := h.schema.CheckHistoryKept(t.Name, t.Configs, stored); err != nil && h.mayHaveHistory(ctx, t) {
+	if err := h.schema.CheckHistoryKept(t.Name, t.Configs, stored); err != nil && h.mayHaveHistory(c.ctx, t) {
 		return nil, refuse(kerr.InvalidConfig, "%v", err)
 	}
-	return stored, nil
+	return stored, h.editor.checkNewTable(c.ctx, t, stored)
 }
 
 // mayHaveHistory reports whether a topic's table has rows that have left the log, or cannot be read.

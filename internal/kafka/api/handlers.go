@@ -66,6 +66,7 @@ func newCollaborators(d *Deps, s *Settings) *collaborators {
 		lookup: &topicLookup{topics: d.Topics, schema: d.Schema},
 		editor: &topicEditor{
 			topics:              d.Topics,
+			views:               d.Views,
 			replicas:            d.Replicas,
 			schema:              d.Schema,
 			numPartitions:       s.NumPartitions,

@@ -89,7 +89,7 @@ func (h *configHandler) warnOfChangedMessageSize(c *call, change *configChange) 
 	if err != nil {
 		return nil
 	}
-	configs, _ := h.changedConfigs(c.ctx, t, change) // It was validated, and applying it again gives the same result.
+	configs, _ := h.changedConfigs(c, t, change) // It was validated, and applying it again gives the same result.
 	return h.batches.warnOfMessageSize(c, t.Name, h.schema.Effective(t.Name, configs))
 }
 

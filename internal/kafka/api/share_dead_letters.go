@@ -62,6 +62,9 @@ func (d DeadLetterTopics) Find(ctx context.Context, name string) (deadletter.Top
 		return deadletter.Topic{}, err
 	}
 	v := d.lookup.view(t)
+	if v.MaterializedView {
+		return deadletter.Topic{}, fmt.Errorf("%w: %s is a materialized view: choose another topic", deadletter.ErrRefused, name)
+	}
 	if !v.DeadLetters || v.Internal() {
 		return deadletter.Topic{},
 			fmt.Errorf("%w: %s does not have %s=true", deadletter.ErrRefused, name, deadLetterTopicSetting)

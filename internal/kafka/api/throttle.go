@@ -30,6 +30,9 @@ type throttler struct {
 }
 
 func (t *throttler) meter(c *call, kind quota.Kind) *quota.Meter {
+	if c.isRefresher() {
+		return nil
+	}
 	return t.quotas.Meter(quota.Client{User: c.req.Conn.Caller.Principal.Name(), ID: c.req.ClientID}, kind)
 }
 

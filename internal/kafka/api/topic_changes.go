@@ -22,6 +22,7 @@ type topicPlan struct {
 // topicEditor validates and stores new topics and changes of topics, by the same rules for every request.
 type topicEditor struct {
 	topics   Topics
+	views    Views
 	replicas func() int
 	schema   *topicconfig.Schema
 
@@ -33,6 +34,20 @@ type topicEditor struct {
 
 // planTopic validates a new topic. A partition count of -1 selects the default of the topic's pattern or of the broker.
 func (e *topicEditor) planTopic(
+	ctx context.Context, name string, partitions int32, configs map[string]string,
+) (*topicPlan, error) {
+	plan, err := e.planTopicOrView(ctx, name, partitions, configs)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.checkNoView(ctx, plan); err != nil {
+		return nil, err
+	}
+	return plan, nil
+}
+
+// planTopicOrView is planTopic for the refresher, which may also create the topic of a materialized view.
+func (e *topicEditor) planTopicOrView(
 	ctx context.Context, name string, partitions int32, configs map[string]string,
 ) (*topicPlan, error) {
 	if err := checkTopicName(name); err != nil {

@@ -44,8 +44,18 @@ type request struct {
 	Address netip.Addr `json:"address"`
 	Route   string     `json:"route,omitempty"`
 	Frame   []byte     `json:"frame"`
+	// IsRefresher can be trusted like User, because only brokers may write to the mailboxes.
+	IsRefresher bool `json:"refresher,omitempty"`
 	// Paced means that the sender applies the response's throttle time itself. Otherwise the response is delayed by it.
 	Paced bool `json:"paced,omitempty"`
+}
+
+func newRequest(c security.Caller, frame []byte) request {
+	return request{User: []byte(c.Principal.Name()), Address: c.Address, Route: c.Route, IsRefresher: c.IsRefresher, Frame: frame}
+}
+
+func (q *request) caller() security.Caller {
+	return security.Caller{Principal: security.User(string(q.User)), Address: q.Address, Route: q.Route, IsRefresher: q.IsRefresher}
 }
 
 type response struct {
@@ -65,8 +75,7 @@ func New(
 func (r *Relay) Serve(ctx context.Context) { r.peers.Serve(ctx, r.handle) }
 
 func (r *Relay) handle(ctx context.Context, q request) response {
-	caller := security.Caller{Principal: security.User(string(q.User)), Address: q.Address, Route: q.Route}
-	frame, mutedUntil, err := r.local.Exchange(ctx, metadata.RelayListener, caller, q.Frame)
+	frame, mutedUntil, err := r.local.Exchange(ctx, metadata.RelayListener, q.caller(), q.Frame)
 	if err != nil {
 		return response{Error: err.Error()}
 	}
@@ -127,9 +136,7 @@ func (r *Relay) Client(caller security.Caller, options ...kgo.Opt) (*kgo.Client,
 			return nil, fmt.Errorf("relay to %q: %w", address, err)
 		}
 		return newConn(func(ctx context.Context, frame []byte) ([]byte, error) {
-			frame, err := r.exchange(ctx, int32(broker), request{
-				User: []byte(caller.Principal.Name()), Address: caller.Address, Route: caller.Route, Frame: frame,
-			})
+			frame, err := r.exchange(ctx, int32(broker), newRequest(caller, frame))
 			if err != nil {
 				return nil, fmt.Errorf("broker %d is unavailable: %w", broker, err)
 			}

@@ -35,10 +35,9 @@ func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response
 	req.SetVersion(version)
 
 	frame := r.formatter.AppendRequest(make([]byte, 0, estimateSize(req)), req, 0)
-	frame, err := r.relay.exchange(ctx, r.broker, request{
-		User: []byte(r.caller.Principal.Name()), Address: r.caller.Address, Route: r.caller.Route,
-		Frame: frame[sizeBytes:], Paced: true,
-	})
+	relayed := newRequest(r.caller, frame[sizeBytes:])
+	relayed.Paced = true
+	frame, err := r.relay.exchange(ctx, r.broker, relayed)
 	if err != nil {
 		return nil, fmt.Errorf("broker %d is unavailable: %w", r.broker, err)
 	}

@@ -49,7 +49,7 @@ func readSettings(
 // in Redis, or would change the copied records.
 var localSettings = []string{
 	"follower.replication.", "leader.replication.", "local.retention.", "log.append.timestamp.header", "mirror.",
-	"remote.", "segment.", "storage.",
+	"remote.", "segment.", "storage.", topicconfig.MaterializedViewName,
 }
 
 // differences returns the values that the target must get to behave like the source, whose own settings stay its own.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/migrate"
 )
 
@@ -47,7 +48,9 @@ func (m *Migration) targetConfigs(ctx context.Context) (configs map[string]strin
 
 	configs = map[string]string{}
 	for _, name := range source.Own {
-		if !slices.Contains(unknown, name) && !strings.HasPrefix(name, "mirror.") { // a mirror's copy is no mirror
+		// The copy of a mirror or a materialized view is an ordinary topic.
+		marksKind := strings.HasPrefix(name, "mirror.") || name == topicconfig.MaterializedViewName
+		if !slices.Contains(unknown, name) && !marksKind {
 			configs[name] = source.Values[name]
 		}
 	}

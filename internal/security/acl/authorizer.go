@@ -65,7 +65,7 @@ func (a *Authorizer) Err() error {
 // Access returns a caller's rights; a nil Authorizer allows everything. Unreadable ACLs deny everything. So do ACLs that
 // cannot be confirmed with Redis within a few seconds, and the error then is metadata.ErrStale: the caller should retry.
 func (a *Authorizer) Access(ctx context.Context, c security.Caller) (Access, error) {
-	if a == nil || a.IsSuperUser(c.Principal) {
+	if a == nil || c.IsRefresher || a.IsSuperUser(c.Principal) {
 		return Access{}, nil
 	}
 	if maxAge := a.opt.MaxAge(); !a.hash.Fresh(maxAge) {

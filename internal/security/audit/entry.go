@@ -65,6 +65,10 @@ type Entry struct {
 
 // By begins an entry about a caller. route applies unless the caller came by a route of its own.
 func By(c security.Caller, route string) Entry {
+	if c.IsRefresher {
+		return ByBroker(cmp.Or(c.Route, route))
+	}
+
 	e := Entry{User: c.Principal.Name(), Route: cmp.Or(c.Route, route)}
 	if c.Address.IsValid() {
 		e.Address = c.Address.String()

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/operations/tablecopy"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/util/wait"
@@ -20,6 +22,7 @@ const (
 	dropWait = 2 * time.Minute
 	// discardTimeout bounds the cleanup after a failure or an interrupt.
 	discardTimeout = 30 * time.Second
+	viewsTimeout   = 30 * time.Second
 	poll           = 200 * time.Millisecond
 )
 
@@ -91,6 +94,17 @@ func (r *Restore) checkName(ctx context.Context) error {
 	state, err := r.Target.Metadata.ReadState(ctx)
 	if err == nil && state.Topics[r.Name] != nil {
 		return r.createdMeanwhile()
+	}
+	return err
+}
+
+// checkNoView fails if an SQL view has the name that the topic's table needs.
+func (r *Restore) checkNoView(ctx context.Context) error {
+	redis := r.Target.Metadata
+	options := views.Options{Namespace: redis.Namespace, Timeout: viewsTimeout, Log: slog.New(slog.DiscardHandler)}
+	all, err := views.NewStore(redis.Redis, options).Current(ctx)
+	if name := metadata.TableName(r.Name); err == nil && all[name] != nil {
+		return fmt.Errorf("the SQL view %s exists: drop it first, or restore the topic under another name with --as", name)
 	}
 	return err
 }

@@ -120,6 +120,9 @@ func (r *Restore) prepare(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := r.checkNoView(ctx); err != nil {
+		return err
+	}
 	r.record.Host, _ = os.Hostname() // It only helps an operator to find the command.
 
 	r.topic, err = r.defineTopic(ctx, state.Format)

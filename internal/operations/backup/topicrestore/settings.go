@@ -53,6 +53,8 @@ func (r *Restore) chooseConfigs() (map[string]string, error) {
 			own[setting.Name] = then
 		}
 	}
+
+	delete(own, topicconfig.MaterializedViewName) // No view comes with the topic.
 	if len(r.Configs) == 0 {
 		return own, nil
 	}

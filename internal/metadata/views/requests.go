@@ -33,9 +33,9 @@ func (e *RefreshError) Error() string {
 func (s *Store) requestsKey() string { return s.opt.Namespace + ":views:requests" }
 
 // AwaitRefresh returns once a materialized view has every change that was made before the call, to its definition or its
-// sources. It waits for as long as no broker refreshes the view, until ctx ends. Errors: *RefreshError,
-// metadata.ErrUnavailable.
-func (s *Store) AwaitRefresh(ctx context.Context, name string) error {
+// sources. It waits for as long as no broker refreshes the view, until ctx ends. It calls requested whenever it has
+// stored the request. Errors: *RefreshError, metadata.ErrUnavailable.
+func (s *Store) AwaitRefresh(ctx context.Context, name string, requested func()) error {
 	field := name + ":" + rand.Text()
 	defer func() { // If this fails, the field expires.
 		_, _ = s.do(context.WithoutCancel(ctx), s.redis.B().Hdel().Key(s.requestsKey()).Field(field).Build())
@@ -43,7 +43,7 @@ func (s *Store) AwaitRefresh(ctx context.Context, name string) error {
 
 	backoff := wait.Backoff{First: 10 * time.Millisecond, Max: 100 * time.Millisecond}
 	for {
-		outcome, err := s.outcomeOf(ctx, field)
+		outcome, err := s.outcomeOf(ctx, field, requested)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -59,10 +59,11 @@ func (s *Store) AwaitRefresh(ctx context.Context, name string) error {
 }
 
 // outcomeOf returns "" while a request is open. It makes the request if Redis lacks it, as at first and after a failover.
-func (s *Store) outcomeOf(ctx context.Context, field string) (string, error) {
+func (s *Store) outcomeOf(ctx context.Context, field string, requested func()) (string, error) {
 	reply, err := s.do(ctx, s.redis.B().Hget().Key(s.requestsKey()).Field(field).Build())
 	switch {
 	case rueidis.IsRedisNil(err):
+		defer requested()
 		return "", s.setRequest(ctx, field, "")
 	case err != nil:
 		return "", err

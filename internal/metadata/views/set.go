@@ -70,15 +70,24 @@ func (s Set) walk(names []string, enters func(*View) bool, visit func(name strin
 	return descend(names)
 }
 
+// InOrder returns the views among some names and all that they use, each after those that it uses. The set must have no cycle.
+func (s Set) InOrder(names []string) (ordered []*View) {
+	_ = s.walk(names, func(*View) bool { return true }, func(name string) {
+		if v := s[name]; v != nil {
+			ordered = append(ordered, v)
+		}
+	})
+	return ordered
+}
+
 // Derived returns the views that use a table or a view, also through others. Each comes after those of them that it uses.
 func (s Set) Derived(name string) (derived []*View) {
 	isDerived := map[string]bool{name: true}
-	_ = s.walk(s.Names(), func(*View) bool { return true }, func(other string) { // A stored set has no cycle.
-		v := s[other]
-		if v != nil && other != name && slices.ContainsFunc(v.Uses, func(used string) bool { return isDerived[used] }) {
-			isDerived[other] = true
+	for _, v := range s.InOrder(s.Names()) {
+		if v.Name != name && slices.ContainsFunc(v.Uses, func(used string) bool { return isDerived[used] }) {
+			isDerived[v.Name] = true
 			derived = append(derived, v)
 		}
-	})
+	}
 	return derived
 }

@@ -45,12 +45,13 @@ func (s Status) IsOverdue(m *Materialization, now time.Time) bool {
 // Reports has what the brokers have reported.
 type Reports struct {
 	Statuses map[string]Status // by the view's name; a view may have none
-	// Refreshers has the boot id of each broker that can refresh views, by its id.
-	Refreshers map[int32]string
+	// Excused has the boot ids of the brokers that cannot refresh views, as for lack of DuckDB, by their ids. An empty boot id
+	// withdraws an excuse.
+	Excused map[int32]string
 }
 
-// refresherPrefix begins the fields of Reports.Refreshers. No view's name has a colon.
-const refresherPrefix = "broker:"
+// excusedPrefix begins the fields of Reports.Excused. No view's name has a colon.
+const excusedPrefix = "broker:"
 
 func (s *Store) statusKey() string { return s.opt.Namespace + ":views:status" }
 
@@ -77,11 +78,11 @@ func (s *Store) readHash(ctx context.Context, key string) (map[string]string, er
 // Reports reads all reports, in one command.
 func (s *Store) Reports(ctx context.Context) (Reports, error) {
 	fields, err := s.readHash(ctx, s.statusKey())
-	reports := Reports{Statuses: map[string]Status{}, Refreshers: map[int32]string{}}
+	reports := Reports{Statuses: map[string]Status{}, Excused: map[int32]string{}}
 	for name, value := range fields {
-		if broker, isRefresher := strings.CutPrefix(name, refresherPrefix); isRefresher {
+		if broker, isExcuse := strings.CutPrefix(name, excusedPrefix); isExcuse {
 			id, _ := strconv.ParseInt(broker, 10, 32)
-			reports.Refreshers[int32(id)] = value
+			reports.Excused[int32(id)] = value
 		} else {
 			reports.Statuses[name] = decodeStatus(value)
 		}
@@ -111,13 +112,13 @@ func (s *Store) Status(ctx context.Context, name string) (Status, error) {
 
 // Report stores the entries of some reports, and keeps all others.
 func (s *Store) Report(ctx context.Context, r Reports) error {
-	if len(r.Statuses)+len(r.Refreshers) == 0 {
+	if len(r.Statuses)+len(r.Excused) == 0 {
 		return nil
 	}
 
 	command := s.redis.B().Hset().Key(s.statusKey()).FieldValue()
-	for id, boot := range r.Refreshers {
-		command = command.FieldValue(fmt.Sprint(refresherPrefix, id), boot)
+	for id, boot := range r.Excused {
+		command = command.FieldValue(fmt.Sprint(excusedPrefix, id), boot)
 	}
 	for name, status := range r.Statuses {
 		encoded, err := json.Marshal(status)

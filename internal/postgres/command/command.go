@@ -265,13 +265,8 @@ func (p *parser) failAtNext() {
 
 // skip consumes a lexeme from each list in turn, or else none.
 func (p *parser) skip(lists ...string) (found bool) {
-	for i, list := range lists {
-		if !p.rest.At(i).Is(list) {
-			return false
-		}
-	}
-	p.rest = p.rest[len(lists):]
-	return true
+	p.rest, found = p.rest.CutPrefix(lists...)
+	return found
 }
 
 func (p *parser) expect(list string) {

@@ -51,9 +51,8 @@ func (e *Engine) attempt(j *job, size size) error {
 		return err
 	}
 
-	took := time.Since(j.began)
-	e.settings.Observe("ok", took)
-	j.output.finish(took)
+	e.observe(j, "ok")
+	j.output.finish(time.Since(j.began))
 	return nil
 }
 

@@ -36,7 +36,7 @@ func (l *loadedTables) sorted() []string {
 
 // audit records a query that has ended. It names only the kind of an error, because DuckDB's messages quote values.
 func (e *Engine) audit(j *job, err error) {
-	if e.settings.Audit == nil {
+	if e.settings.Audit == nil || j.IsInternal {
 		return
 	}
 

@@ -23,7 +23,8 @@ var (
 	forbiddenFunctions = []string{"getenv", "json_serialize_plan", "setseed", "write_log"}
 )
 
-func checkText(query string) error {
+// CheckText returns an *Error if a text cannot be a query.
+func CheckText(query string) error {
 	switch {
 	case len(query) > MaxQueryBytes:
 		return failure(Invalid, "the query is longer than %d KiB", MaxQueryBytes>>10)

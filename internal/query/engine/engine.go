@@ -72,6 +72,9 @@ type Query struct {
 	MaxRows int
 	// Translation takes the place of Text and Parameters, if Text is not in DuckDB's SQL. It may be nil.
 	Translation *Translation
+	Views       Views
+	// IsInternal marks a query that the broker runs for its own purposes. It is neither audited nor counted.
+	IsInternal bool
 }
 
 // Engine is safe for concurrent use. It has no process or goroutine until the first query.
@@ -136,7 +139,7 @@ func (e *Engine) run(ctx context.Context, q Query, out output) (err error) {
 	e.jobs.add(j)
 	defer e.jobs.remove(j)
 
-	if err := checkText(q.Text); err != nil {
+	if err := CheckText(q.Text); err != nil {
 		return e.report(j, err)
 	}
 	if err := e.runInGrowingSizes(j); err != nil {
@@ -168,6 +171,12 @@ func (e *Engine) report(j *job, err error) error {
 		e.settings.Log.Warn("cannot run a query", "principal", j.caller.Principal, "error", err)
 	}
 
-	e.settings.Observe(string(known.Kind), time.Since(j.began))
+	e.observe(j, string(known.Kind))
 	return known
+}
+
+func (e *Engine) observe(j *job, outcome string) {
+	if !j.IsInternal {
+		e.settings.Observe(outcome, time.Since(j.began))
+	}
 }

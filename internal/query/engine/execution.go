@@ -33,14 +33,15 @@ func newExecution(settings *Settings, j *job, s *session) *execution {
 }
 
 func (x *execution) run(ctx context.Context) (err error) {
-	x.statement, err = newStatement(x.job.Query)
+	x.statement, err = newStatement(x.job.Query, x.settings)
 	if err != nil {
 		return err
 	}
 
 	x.visit = &visit{refusals: map[string]*Error{}}
+	x.visit.translated = x.job.Views.Tables
 	if x.job.Translation != nil {
-		x.visit.translated = x.job.Translation.Tables
+		x.visit.translated = slices.Concat(x.job.Translation.Tables, x.job.Views.Tables)
 	}
 	x.visit.loaded = &x.job.loaded
 	x.visit.flaws = flaws.NewCheck(x.statement.script)
@@ -56,6 +57,9 @@ func (x *execution) checkAndRun(ctx context.Context) error {
 	outline, err := checkQuery(x.session.shell, x.statement.sql)
 	if err != nil {
 		return err
+	}
+	if i, isInspection := x.job.output.(*inspection); isInspection && i.afterCheck != nil {
+		return i.afterCheck(x)
 	}
 
 	if err := x.session.setTimeZone(&x.job.Query); err != nil {
@@ -152,6 +156,7 @@ func (x *execution) describe() ([]result.Column, error) {
 func (x *execution) warnings() []string {
 	warnings, _ := x.visit.findings()
 	warnings = append(warnings, x.visit.flaws.Warnings()...)
+	warnings = append(warnings, x.job.Views.Warnings...)
 	if x.unpinned != nil {
 		warnings = append(warnings, "the result may have only a part of a transaction: "+redact.Text(x.unpinned.Error()))
 	}

@@ -63,29 +63,36 @@ func (x *execution) bindChecked() ([]result.Column, error) {
 
 // planOnStandIns ends the query's transaction, and begins another, in which DuckDB loads the tables again.
 func (x *execution) planOnStandIns() error {
+	plan, err := x.serializePlan()
+	if err != nil {
+		return err
+	}
+	x.visit.flaws.SetPlan(plan)
+
+	x.session.detach(x.settings.Namespace)
+	return x.session.attach(x.settings.Namespace, x.settings.liveNamespace())
+}
+
+// serializePlan ends the query's transaction, and begins another on the stand-ins of its tables. The plan may be nil.
+func (x *execution) serializePlan() (plan []byte, _ error) {
 	namespace := x.settings.Namespace
-	schema := x.settings.liveNamespace()
 	x.session.detach(namespace)
 	x.visit.views.Clear()
 
-	standIns := x.visit.flaws.StandIns(sqltext.CatalogAlias(namespace), schema)
+	standIns := x.visit.flaws.StandIns(sqltext.CatalogAlias(namespace), x.settings.liveNamespace())
 	if err := x.session.do("create stand-ins", standIns+"BEGIN;"); err != nil {
-		return err
+		return nil, err
 	}
 
 	// The subquery keeps a plan that is too large from ending the session.
 	rows, err := x.session.exchange(fmt.Sprintf("SELECT json_array(plan) FROM (SELECT %s AS plan) WHERE strlen(plan) < %d;",
 		lineage.PlanExpression(sqltext.Read(x.statement.sql).ForPlanning()), maxPlanBytes), 2*maxPlanBytes)
 	if _, isException := errors.AsType[*exception](err); err != nil && !isException {
-		return err
+		return nil, err
 	}
 
-	var plan []byte
 	if len(rows) == 1 {
 		plan = bytes.TrimSuffix(bytes.TrimPrefix(rows[0], []byte("[")), []byte("]"))
 	}
-	x.visit.flaws.SetPlan(plan)
-
-	x.session.detach(namespace)
-	return x.session.attach(namespace, schema)
+	return plan, nil
 }

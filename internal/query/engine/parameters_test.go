@@ -74,7 +74,7 @@ func FuzzStatement(f *testing.F) {
 	harmless := regexp.MustCompile(`^(NULL|\[(NULL,?)*\]|system\.decode\(system\.unhex\('[0-9a-f]*'\)\)(::[A-Z0-9(),]+(\[\])?)+)$`)
 
 	f.Fuzz(func(t *testing.T, query, parameters string) {
-		s, err := newStatement(Query{Text: query, Parameters: []byte(parameters)})
+		s, err := newStatement(Query{Text: query, Parameters: []byte(parameters)}, &Settings{})
 		if err != nil {
 			return
 		}

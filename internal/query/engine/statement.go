@@ -3,8 +3,6 @@ package engine
 import (
 	"encoding/json"
 	"strconv"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -22,7 +20,7 @@ type statement struct {
 	edited    sqltext.Edited // from text to sql
 }
 
-func newStatement(q Query) (*statement, error) {
+func newStatement(q Query, settings *Settings) (*statement, error) {
 	s := &statement{variables: map[string]string{}}
 	source := q.Text
 	var edits []sqltext.Edit
@@ -42,7 +40,8 @@ func newStatement(q Query) (*statement, error) {
 		}
 	}
 
-	if length, analyzes := s.script.ExplainPrefix(); length > 0 {
+	length, analyzes := s.script.ExplainPrefix()
+	if length > 0 {
 		edits = append(edits, sqltext.Edit{End: length})
 		s.explain = "EXPLAIN"
 		if analyzes {
@@ -50,8 +49,11 @@ func newStatement(q Query) (*statement, error) {
 		}
 	}
 
-	s.edited = sqltext.Apply(source, edits)
+	s.edited = sqltext.Apply(source, append(edits, q.Views.edits(source, length, settings)...))
 	s.sql = s.edited.Text
+	if len(q.Views.Definitions) > 0 {
+		s.script = sqltext.Read(s.sql)
+	}
 	return s, nil
 }
 
@@ -67,7 +69,7 @@ func (s *statement) bind(given json.RawMessage) (edits []sqltext.Edit, _ error) 
 		value, isGiven := parameters[p.Name]
 		if !isGiven {
 			missing := failure(Invalid, "params has no value for $%.200s", p.Name)
-			missing.Position = s.position(p.Start)
+			missing.Position = result.PositionIn(s.text, p.Start)
 			return nil, missing
 		}
 
@@ -96,14 +98,5 @@ func (s *statement) positionOf(thrown *exception) *result.Position {
 	if !ok || s.text == "" {
 		return nil
 	}
-	return s.position(s.edited.Origin(offset))
-}
-
-// position takes an offset in bytes of the caller's text.
-func (s *statement) position(offset int) *result.Position {
-	before := s.text[:offset]
-	line := before[strings.LastIndexByte(before, '\n')+1:]
-	return &result.Position{
-		Offset: utf8.RuneCountInString(before), Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(line) + 1,
-	}
+	return result.PositionIn(s.text, s.edited.Origin(offset))
 }

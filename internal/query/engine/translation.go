@@ -128,7 +128,7 @@ func (v *visit) checkColumns(urlPath string, response *heldResponse) error {
 
 // bytes returns about how much memory the query takes before it runs.
 func (q *Query) bytes() int {
-	bytes := len(q.Text) + len(q.Parameters)
+	bytes := len(q.Text) + len(q.Parameters) + q.Views.bytes()
 	if q.Translation != nil {
 		bytes += len(q.Translation.SQL)
 		for _, value := range q.Translation.Variables {

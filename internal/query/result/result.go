@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"iter"
 	"regexp"
+	"strings"
+	"unicode/utf8"
 )
 
 // Table is the result of a query.
@@ -32,6 +34,13 @@ type Position struct {
 	Offset int `json:"offset" doc:"In Unicode code points, from 0."`
 	Line   int `json:"line" doc:"From 1."`
 	Column int `json:"column" doc:"From 1."`
+}
+
+// PositionIn returns the place of a byte in a query.
+func PositionIn(query string, offset int) *Position {
+	before := query[:offset]
+	line := before[strings.LastIndexByte(before, '\n')+1:]
+	return &Position{Offset: utf8.RuneCountInString(before), Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(line) + 1}
 }
 
 // Cell is one value of a result.

@@ -89,6 +89,17 @@ func (all Lexemes) At(i int) Lexeme {
 	return all[i]
 }
 
+// CutPrefix returns the lexemes after one from each of some lists, as Lexeme.Is takes them. If the first lexemes are others,
+// it returns all.
+func (all Lexemes) CutPrefix(lists ...string) (rest Lexemes, found bool) {
+	for i, list := range lists {
+		if !all.At(i).Is(list) {
+			return all, false
+		}
+	}
+	return all[len(lists):], true
+}
+
 // Partners returns for each bracket the index of the matching one, and -1 for all other lexemes.
 func (all Lexemes) Partners() []int {
 	partners := slices.Repeat([]int{-1}, len(all))

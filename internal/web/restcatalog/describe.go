@@ -3,6 +3,7 @@ package restcatalog
 import (
 	"context"
 
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
@@ -25,4 +26,11 @@ func (c *Catalog) TableNames(ctx context.Context) (names []string, _ error) {
 		}
 	}
 	return names, err
+}
+
+// FindTable returns the table that a query finds by a name, which may be its topic's or in another case. It returns the zero
+// value if this process knows no such table.
+func (c *Catalog) FindTable(name string) metadata.Table {
+	_, entry, _ := c.find(c.settings.Namespace, name)
+	return entry
 }

@@ -2,6 +2,8 @@ package restcatalog
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
@@ -13,7 +15,7 @@ type pinnedKey struct{}
 
 // PinLive loads the live tables of one query together, and returns a context whose requests get those views. The
 // requests are authorized as always, and they report a table that is missing, forbidden or unreadable. So the context
-// is always valid, and an error only says why the tables may not fit together.
+// is always valid, and an error only says why the tables may not fit together. A table that ctx has pinned stays as it is.
 func (c *Catalog) PinLive(ctx context.Context, names []string) (context.Context, error) {
 	if c.settings.Live == nil || len(names) == 0 {
 		return ctx, nil
@@ -22,11 +24,22 @@ func (c *Catalog) PinLive(ctx context.Context, names []string) (context.Context,
 	defer cancel()
 
 	entries, err := c.findReadable(loading, names)
+	entries = slices.DeleteFunc(entries, func(entry metadata.Table) bool { return pinnedView(ctx, entry) != nil })
 	if err != nil || len(entries) == 0 {
 		return ctx, err
 	}
 	views, err := c.settings.Live().LoadTogether(loading, entries)
-	return context.WithValue(ctx, pinnedKey{}, views), err
+
+	pinned := map[string]*overlay.View{}
+	maps.Copy(pinned, pinnedViews(ctx))
+	maps.Copy(pinned, views)
+	return context.WithValue(ctx, pinnedKey{}, pinned), err
+}
+
+// Pinned returns a live table that PinLive has put into ctx. Its view is nil if there is none of that name.
+func (c *Catalog) Pinned(ctx context.Context, name string) (metadata.Table, *overlay.View) {
+	entry := c.FindTable(name)
+	return entry, pinnedView(ctx, entry)
 }
 
 // findReadable returns the live tables among some names that the caller may read.
@@ -55,6 +68,10 @@ func (c *Catalog) findReadable(ctx context.Context, names []string) (entries []m
 
 // pinnedView returns the view of a table that PinLive has put into ctx, or nil.
 func pinnedView(ctx context.Context, entry metadata.Table) *overlay.View {
+	return pinnedViews(ctx)[entry.Location]
+}
+
+func pinnedViews(ctx context.Context) map[string]*overlay.View {
 	views, _ := ctx.Value(pinnedKey{}).(map[string]*overlay.View)
-	return views[entry.Location]
+	return views
 }

@@ -1,0 +1,80 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+)
+
+// Views are the definitions of the views that a query uses. The engine puts them into a WITH clause around the query, so
+// they pass every guard as a part of its text, and read their tables with its caller's rights. DuckDB binds each
+// definition in its own scope, where none of the query's names are visible.
+type Views struct {
+	Definitions []Definition // each after those that it uses
+	// Tables are those that the definitions were written for, like Translation.Tables.
+	Tables   []*Table
+	Warnings []string // for the result
+}
+
+// Definition gives a query a name.
+type Definition struct {
+	Name    string
+	Columns []string // replace the names of the first columns
+	SQL     string
+	// HidesTable marks a definition that reads the live table of the same name, which is then found only with its schema.
+	HidesTable bool
+}
+
+// Around returns a query with the WITH clause of the views.
+func (e *Engine) Around(views Views, query string) string {
+	return sqltext.Apply(query, views.edits(query, 0, &e.settings)).Text
+}
+
+// edits returns the changes that put the clause around a query, which begins at a byte of a text.
+func (v Views) edits(text string, start int, s *Settings) []sqltext.Edit {
+	if len(v.Definitions) == 0 {
+		return nil
+	}
+
+	clauses := make([]string, len(v.Definitions))
+	for i, d := range v.Definitions {
+		clauses[i] = d.clause(sqltext.Apply(d.SQL, v.unqualify(d.SQL, s)).Text)
+	}
+	before := sqltext.Edit{Start: start, End: start, Replacement: "WITH " + strings.Join(clauses, ", ") + " FROM ("}
+	after := sqltext.Edit{Start: sqltext.Read(text).End(), End: len(text), Replacement: ")"}
+	return append(v.unqualify(text, s), before, after)
+}
+
+// clause lets DuckDB plan each use of the view by itself, so that a filter on it still skips files.
+func (d Definition) clause(sql string) string {
+	name := sqltext.Identifier(d.Name)
+	if len(d.Columns) > 0 {
+		columns := make([]string, len(d.Columns))
+		for i, column := range d.Columns {
+			columns[i] = sqltext.Identifier(column)
+		}
+		name += "(" + strings.Join(columns, ", ") + ")"
+	}
+	return name + " AS NOT MATERIALIZED (" + sql + ")"
+}
+
+// unqualify returns the edits that remove the schema from the names of views, since a WITH clause has none. A name that the
+// text may define itself keeps its schema. The query then fails, instead of reading the wrong rows.
+func (v Views) unqualify(text string, s *Settings) (edits []sqltext.Edit) {
+	script := sqltext.Read(text)
+	for _, name := range sqltext.QualifiedNames(text, sqltext.CatalogAlias(s.Namespace), s.liveNamespace()) {
+		isView := slices.ContainsFunc(v.Definitions, func(d Definition) bool { return d.Name == name.Name && !d.HidesTable })
+		if isView && !script.MayDefineCommonTable(name.Name) {
+			edits = append(edits, sqltext.Edit{Start: name.Start, End: name.NameStart})
+		}
+	}
+	return edits
+}
+
+func (v Views) bytes() (bytes int) {
+	for _, d := range v.Definitions {
+		bytes += len(d.SQL)
+	}
+	return bytes
+}

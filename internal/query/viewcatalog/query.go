@@ -1,0 +1,69 @@
+package viewcatalog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+)
+
+// maxExpansions bounds the attempts for a table whose columns keep changing.
+const maxExpansions = 10
+
+// Query gives a query in DuckDB's dialect its views, and calls run with it. It does so again after engine.ErrTableChanged,
+// which comes before any row.
+func (c *Catalog) Query(ctx context.Context, q engine.Query, run func(engine.Query) error) (err error) {
+	for range maxExpansions {
+		q.Views, err = c.viewsOf(ctx, q)
+		if err == nil {
+			err = run(q)
+		} else {
+			c.settings.Engine.RecordRefused(ctx, q, err)
+		}
+		if !errors.Is(err, engine.ErrTableChanged) {
+			break
+		}
+	}
+	return err
+}
+
+func (c *Catalog) viewsOf(ctx context.Context, q engine.Query) (engine.Views, error) {
+	q.Views = engine.Views{}
+	set, err := c.Views(ctx, Draft{})
+	if err != nil || len(set) == 0 || len(q.Text) > engine.MaxQueryBytes {
+		return q.Views, err
+	}
+
+	script := sqltext.Read(q.Text)
+	if !script.MentionsAny(func(name string) bool { return set[name] != nil }) {
+		return q.Views, nil
+	}
+
+	names, err := c.liveNames(ctx, q)
+	if err != nil {
+		return q.Views, err
+	}
+	r, err := c.Read(ctx, set, ToRun)
+	if err == nil {
+		err = r.Add(ctx, names...)
+	}
+	return r.Views(), err
+}
+
+// liveNames returns the names in a query of DuckDB's dialect that may be those of views or live tables.
+func (c *Catalog) liveNames(ctx context.Context, q engine.Query) (names []string, _ error) {
+	references, err := c.references.get(q.Text, func() ([]engine.Reference, error) {
+		return c.settings.Engine.References(ctx, q)
+	})
+	for _, reference := range references {
+		if reference.Schema == "" || strings.EqualFold(reference.Schema, c.liveNamespace()) {
+			names = append(names, reference.Name)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names), err
+}

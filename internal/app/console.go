@@ -98,6 +98,7 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.FullSnapshots, Freshness: p.freshness(),
 		ACLs: p.acls, Advice: p.layoutAdvice(), RequestCopy: p.requestCopy, Live: p.live, Keys: keys, Quotas: p.quotas,
 		Durability: p.durability(),
+		Views:      h.runViews(ctx, p, kafka),
 		Requestor:  kafka.Requestor,
 		Storage:    inspect.Live{Namespace: h.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
 		Registry:   newRegistry(p, h.cfg.SchemaRegistry.Level()),
@@ -110,7 +111,7 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 	})
 	h.running.Go(func() {
 		<-ctx.Done()
-		h.postgres.Wait()
+		h.sqlUsers.Wait()
 		h.queries.Close()
 	})
 	h.running.Go(func() {

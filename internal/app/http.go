@@ -36,7 +36,7 @@ type httpService struct {
 	files        *tablefiles.Server   // nil without a catalog
 	policy       filePolicy           // for files
 	queries      *engine.Engine
-	postgres     sync.WaitGroup                  // the PostgreSQL port's server, which must end before the engine
+	sqlUsers     sync.WaitGroup                  // the PostgreSQL port's server and the refresher of views, which must end before the engine
 	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 }
 

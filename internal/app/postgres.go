@@ -9,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/postgres"
 	"github.com/korvet-io/korvet/internal/postgres/catalog"
+	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/web"
@@ -28,7 +29,7 @@ func (h *httpService) servePostgres(ctx context.Context, a *authentication) {
 
 	o := postgres.Options{
 		Database: h.cfg.Namespace, Engine: h.queries, Logins: a.postgresLogins(),
-		Tables:  catalog.Source{TableNames: h.catalog.TableNames, LoadTable: h.queries.LoadTable},
+		Tables: h.postgresTables(), Views: func() *viewcatalog.Catalog { return h.console.Load().Views },
 		IsReady: func() bool { return h.console.Load() != nil }, Refuse: h.refusePostgres, ExplainMissing: h.explainMissingTable,
 		MaxConnections: h.cfg.Postgres.MaxConnections, MemoryBytes: int64(h.cfg.Memory.Budget / postgresShare),
 		Log: limitRepeats(h.log.With(componentKey, "server")),
@@ -42,12 +43,12 @@ func (h *httpService) servePostgres(ctx context.Context, a *authentication) {
 	h.metrics.SQL.WatchConnections(server.Connections)
 
 	h.log.Info("serving PostgreSQL clients", "url", h.ports.postgresURL(), "tls", o.TLS != nil, "logins", o.Logins != nil)
-	h.postgres.Go(func() {
+	h.sqlUsers.Go(func() {
 		if err := server.Serve(ctx, h.limitPerAddress(socket)); err != nil {
 			h.fail(err)
 		}
 	})
-	h.running.Go(h.postgres.Wait)
+	h.running.Go(h.sqlUsers.Wait)
 }
 
 func (h *httpService) postgresPort() console.PostgresPort {
@@ -86,22 +87,15 @@ func (a *authentication) postgresLogins() *postgres.Logins {
 
 // refusePostgres implements postgres.Options.Refuse.
 func (h *httpService) refusePostgres(ctx context.Context) error {
-	err := h.checkPostgresCaller(ctx)
+	err := h.refuseCaller(security.CallerFrom(ctx))
 	if err != nil {
 		h.audit.Record(audit.By(security.CallerFrom(ctx), postgres.ListenerName).Refused(err.Error()))
 	}
 	return err
 }
 
-func (h *httpService) checkPostgresCaller(ctx context.Context) error {
-	isLocal := security.CallerFrom(ctx).Address.IsLoopback()
-	if err := h.refuseSQL(isLocal); err != nil {
-		return fmt.Errorf("SQL is off: %w", err)
-	}
-	if err := h.queries.CheckInstalled(); err != nil {
-		return fmt.Errorf("SQL is off: %w on the broker's machine", err)
-	}
-	return nil
+func (h *httpService) postgresTables() catalog.Source {
+	return catalog.Source{TableNames: h.catalog.TableNames, LoadTable: h.queries.LoadTable}
 }
 
 // explainMissingTable implements postgres.Options.ExplainMissing.

@@ -22,6 +22,7 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/catalog"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -40,8 +41,10 @@ type Options struct {
 	Database string // the only name that a client may ask for
 	Engine   *engine.Engine
 	Tables   catalog.Source
-	TLS      *tls.Config // nil: the port has no TLS. Otherwise clients must use it.
-	Logins   *Logins     // nil: all clients are anonymous
+	// Views returns the catalog of views. It is called only once IsReady is true.
+	Views  func() *viewcatalog.Catalog
+	TLS    *tls.Config // nil: the port has no TLS. Otherwise clients must use it.
+	Logins *Logins     // nil: all clients are anonymous
 	// IsReady reports whether the broker has started.
 	IsReady func() bool
 	// Refuse returns why the security.Caller in a context may run no queries, or nil.

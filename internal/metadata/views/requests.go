@@ -87,7 +87,8 @@ func (s *Store) Requests(ctx context.Context) (map[string][]Request, error) {
 	fields, err := s.readHash(ctx, s.requestsKey())
 	requests := map[string][]Request{}
 	for field, outcome := range fields {
-		if name, _, _ := strings.Cut(field, ":"); outcome == "" {
+		name, _, _ := strings.Cut(field, ":")
+		if outcome == "" {
 			requests[name] = append(requests[name], Request{field})
 		}
 	}

@@ -33,6 +33,13 @@ type Status struct {
 	Error string `json:"error,omitempty"`
 }
 
+// Equal reports whether two statuses say the same.
+func (s Status) Equal(other Status) bool {
+	hasSameTimes := s.CurrentAt.Equal(other.CurrentAt) && s.RefreshedAt.Equal(other.RefreshedAt)
+	s.CurrentAt, s.RefreshedAt = other.CurrentAt, other.RefreshedAt
+	return hasSameTimes && s == other
+}
+
 // overdueGrace covers a takeover by another broker, and the delay of a report.
 const overdueGrace = 30 * time.Second
 

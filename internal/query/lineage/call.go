@@ -3,12 +3,14 @@ package lineage
 import (
 	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/plantree"
 )
 
 // call is expression for a function, an aggregate, or an operator such as IS NULL.
-func (a *analysis) call(e node, input []value) value {
+func (a *analysis) call(e plantree.Node, input []value) value {
 	a.computeAll(e, input, "children") // such as FILTER and PARTITION BY
-	children := e.list("children")
+	children := e.List("children")
 	arguments := a.expressions(children, input)
 	if len(arguments) == 0 {
 		return nil
@@ -24,16 +26,16 @@ func (a *analysis) call(e node, input []value) value {
 }
 
 // access handles the functions that need only a part of their first argument. It returns false for all others.
-func (a *analysis) access(e node, children []node, arguments []value) (result value, isKnown bool) {
+func (a *analysis) access(e plantree.Node, children []plantree.Node, arguments []value) (result value, isKnown bool) {
 	first, rest := arguments[0], arguments[1:]
-	container := children[0].typeID()
+	container := children[0].TypeID()
 	isContainer := container == "LIST" || container == "MAP"
-	name := e.text("name")
-	extractsJSON := len(children) == 2 && children[0].isJSON() && isOneOf(name, "json_extract json_extract_string ->>")
+	name := e.Text("name")
+	extractsJSON := len(children) == 2 && isJSON(children[0]) && isOneOf(name, "json_extract json_extract_string ->>")
 
 	switch {
-	case name == "count", isOneOf(e.text("type"), "OPERATOR_IS_NULL OPERATOR_IS_NOT_NULL"):
-		if e.text("aggregate_type") == "DISTINCT" || e["distinct"] == true {
+	case name == "count", isOneOf(e.Text("type"), "OPERATOR_IS_NULL OPERATOR_IS_NOT_NULL"):
+		if e.Text("aggregate_type") == "DISTINCT" || e["distinct"] == true {
 			return nil, false
 		}
 		a.use(first, Tested)
@@ -42,11 +44,11 @@ func (a *analysis) access(e node, children []node, arguments []value) (result va
 	case isContainer && isOneOf(name, "len length array_length cardinality map_keys map_contains"):
 		a.use(first, Tested)
 	case container == "STRUCT" && isOneOf(name, "struct_extract array_extract") && len(children) == 2:
-		field, isNamed := children[1].constantText()
+		field, isNamed := children[1].ConstantText()
 		return first.member(field), isNamed
 	case isNested(container) && name == "to_json":
 		result = first
-	case extractsJSON && children[1].typeID() == "BIGINT":
+	case extractsJSON && children[1].TypeID() == "BIGINT":
 		result = a.entryOf(first, "element")
 	case extractsJSON:
 		return a.atJSONPath(first, children[1])
@@ -72,14 +74,14 @@ func (a *analysis) access(e node, children []node, arguments []value) (result va
 
 // applyLambda returns the value of a function's lambda. Its input is the index if it takes one, the element, and then the
 // outer values that it captures.
-func (a *analysis) applyLambda(e node, list value, captured []value) value {
-	data := e.child("function_data")
+func (a *analysis) applyLambda(e plantree.Node, list value, captured []value) value {
+	data := e.Child("function_data")
 	input := slices.Concat([]value{a.entryOf(list, "element")}, captured)
 	if data["has_index"] == true {
 		input = slices.Insert(input, 0, nil)
 	}
 
-	result := a.expression(data.child("lambda_expr"), input)
+	result := a.expression(data.Child("lambda_expr"), input)
 	a.use(result, Computed)
 	return result
 }
@@ -91,10 +93,10 @@ const (
 )
 
 // orderedArguments returns the arguments on whose order a function depends.
-func orderedArguments(e node, arguments []value) []value {
-	name := e.text("name")
-	if applied := e.child("function_data").child("bind_data").child("aggr_expr"); applied != nil { // as in list_max
-		name = applied.text("name")
+func orderedArguments(e plantree.Node, arguments []value) []value {
+	name := e.Text("name")
+	if applied := e.Child("function_data").Child("bind_data").Child("aggr_expr"); applied != nil { // as in list_max
+		name = applied.Text("name")
 	}
 
 	switch {

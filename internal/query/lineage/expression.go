@@ -3,9 +3,11 @@ package lineage
 import (
 	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/plantree"
 )
 
-func (a *analysis) expressions(list []node, input []value) []value {
+func (a *analysis) expressions(list []plantree.Node, input []value) []value {
 	values := make([]value, len(list))
 	for i, e := range list {
 		values[i] = a.expression(e, input)
@@ -14,17 +16,17 @@ func (a *analysis) expressions(list []node, input []value) []value {
 }
 
 // expression notes what an expression does with its input, and returns where its own value comes from.
-func (a *analysis) expression(e node, input []value) value {
-	switch e.class() {
+func (a *analysis) expression(e plantree.Node, input []value) value {
+	switch e.Class() {
 	case "BOUND_REF":
-		return a.at(input, e.number("index"))
+		return a.at(input, e.Number("index"))
 	case "BOUND_COLUMN_REF": // DuckDB does not number the references below a table function.
-		binding := e.child("binding")
-		return a.at(a.bound[binding.number("table_index")], binding.number("column_index"))
+		binding := e.Child("binding")
+		return a.at(a.bound[binding.Number("table_index")], binding.Number("column_index"))
 	case "BOUND_UNNEST":
-		return a.entryOf(a.expression(e.child("child"), input), "element")
+		return a.entryOf(a.expression(e.Child("child"), input), "element")
 	case "BOUND_COMPARISON":
-		a.compare(e.text("type"), a.expression(e.child("left"), input), a.expression(e.child("right"), input))
+		a.compare(e.Text("type"), a.expression(e.Child("left"), input), a.expression(e.Child("right"), input))
 		return nil
 	case "BOUND_BETWEEN":
 		a.use(a.computeAll(e, input), Ordered)
@@ -65,14 +67,14 @@ func (a *analysis) compare(comparison string, left, right value) {
 	}
 }
 
-func (a *analysis) cast(e node, input []value) value {
-	from := a.expression(e.child("child"), input)
-	if e.isJSON() && isNested(e.child("child").typeID()) {
+func (a *analysis) cast(e plantree.Node, input []value) value {
+	from := a.expression(e.Child("child"), input)
+	if isJSON(e) && isNested(e.Child("child").TypeID()) {
 		return from
 	}
 
 	a.use(from, Computed)
-	if e.child("child").typeID() == "BLOB" && e.typeID() == "VARCHAR" {
+	if e.Child("child").TypeID() == "BLOB" && e.TypeID() == "VARCHAR" {
 		a.use(from, AsText)
 	}
 	return derive(e, from)
@@ -80,8 +82,8 @@ func (a *analysis) cast(e node, input []value) value {
 
 // derive returns the value of an expression that has computed with some others. Only text, and what can hold text, keeps
 // its origins: max(trim(price)) orders the text of price, and max(price::DOUBLE) does not.
-func derive(e node, from value) value {
-	if !slices.Contains([]string{"VARCHAR", "LIST", "ARRAY", "STRUCT", "MAP", "UNION", "VARIANT"}, e.typeID()) {
+func derive(e plantree.Node, from value) value {
+	if !slices.Contains([]string{"VARCHAR", "LIST", "ARRAY", "STRUCT", "MAP", "UNION", "VARIANT"}, e.TypeID()) {
 		return nil
 	}
 	return from.with(func(o *origin) {
@@ -90,11 +92,11 @@ func derive(e node, from value) value {
 	})
 }
 
-// computeAll notes that a query computes with every expression in a node, and returns their values together. It leaves out
+// computeAll notes that a query computes with every expression in a plantree.Node, and returns their values together. It leaves out
 // an operator's inputs, and some other members.
-func (a *analysis) computeAll(n node, input []value, except ...string) (all value) {
+func (a *analysis) computeAll(n plantree.Node, input []value, except ...string) (all value) {
 	for key, member := range n {
-		isInput := key == "children" && n.class() == ""
+		isInput := key == "children" && n.Class() == ""
 		isType := key == "return_type" || key == "arguments"
 		hasOwnScope := key == "function_data" // as a lambda has
 		if !isInput && !isType && !hasOwnScope && !slices.Contains(except, key) {
@@ -122,8 +124,8 @@ func (a *analysis) computeIn(key string, member any, input []value) (all value) 
 	return all
 }
 
-func (a *analysis) computeObject(key string, n node, input []value) value {
-	if n.class() == "" {
+func (a *analysis) computeObject(key string, n plantree.Node, input []value) value {
+	if n.Class() == "" {
 		return a.computeAll(n, input)
 	}
 

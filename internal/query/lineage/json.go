@@ -3,13 +3,17 @@ package lineage
 import (
 	"regexp"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/plantree"
 )
 
 // A nested column keeps its fields apart as JSON, so customer->>'name' does not use the customer's age.
 
 func isNested(typeID string) bool { return typeID == "STRUCT" || typeID == "LIST" || typeID == "MAP" }
 
-func (n node) isJSON() bool { return n.child("return_type").child("type_info").text("alias") == "JSON" }
+func isJSON(n plantree.Node) bool {
+	return n.Child("return_type").Child("type_info").Text("alias") == "JSON"
+}
 
 // maxOrigins bounds the origins of a document, which double with each key.
 const maxOrigins = 256
@@ -22,8 +26,8 @@ var (
 )
 
 // atJSONPath returns the value at a path into a document. It returns false unless the path is a simple constant.
-func (a *analysis) atJSONPath(document value, path node) (_ value, isKnown bool) {
-	text, _ := path.constantText()
+func (a *analysis) atJSONPath(document value, path plantree.Node) (_ value, isKnown bool) {
+	text, _ := path.ConstantText()
 	if simpleKey.MatchString(text) {
 		text = "$." + text
 	}

@@ -6,11 +6,11 @@
 package lineage
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/query/plantree"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
@@ -54,19 +54,13 @@ func PlanExpression(query string) string {
 
 // Analyse takes the value of PlanExpression.
 func Analyse(serialized []byte) (*Query, error) {
-	var result struct {
-		Plans        []node
-		ErrorMessage string `json:"error_message"`
-	}
-	if err := json.Unmarshal(serialized, &result); err != nil {
-		return nil, fmt.Errorf("decode plan: %w", err)
-	}
-	if len(result.Plans) != 1 {
-		return nil, fmt.Errorf("plan query: %s", result.ErrorMessage)
+	plan, err := plantree.Parse(serialized)
+	if err != nil {
+		return nil, err
 	}
 
 	a := &analysis{Query: Query{Uses: map[Use]bool{}, Reads: map[Table]bool{}}, bound: map[int][]value{}}
-	for _, column := range a.operator(result.Plans[0]) {
+	for _, column := range a.operator(plan) {
 		a.use(slices.DeleteFunc(slices.Clone(column), func(o origin) bool { return o.derived }), Listed)
 	}
 	if a.failure != nil {

@@ -3,24 +3,26 @@ package lineage
 import (
 	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/plantree"
 )
 
 // operator returns the columns that an operator gives its parent. Expressions refer to their input by position, so the
 // order must be DuckDB's (LogicalOperator::GetColumnBindings).
-func (a *analysis) operator(n node) []value {
+func (a *analysis) operator(n plantree.Node) []value {
 	columns := a.columnsOf(n)
 	if _, isNumbered := n["table_index"]; isNumbered {
-		a.bound[n.number("table_index")] = columns
+		a.bound[n.Number("table_index")] = columns
 	}
 	return columns
 }
 
-func (a *analysis) columnsOf(n node) []value {
-	switch kind := strings.TrimPrefix(n.text("type"), "LOGICAL_"); kind {
+func (a *analysis) columnsOf(n plantree.Node) []value {
+	switch kind := strings.TrimPrefix(n.Text("type"), "LOGICAL_"); kind {
 	case "GET":
 		return a.get(n)
 	case "PROJECTION":
-		return a.expressions(n.list("expressions"), a.input(n, 0))
+		return a.expressions(n.List("expressions"), a.input(n, 0))
 	case "FILTER", "ORDER_BY", "LIMIT", "SAMPLE", "DISTINCT":
 		input := a.input(n, 0)
 		a.computeAll(n, input)
@@ -30,7 +32,7 @@ func (a *analysis) columnsOf(n node) []value {
 	case "WINDOW", "UNNEST":
 		a.Aggregates = a.Aggregates || (kind == "WINDOW" && !numbersOuterRows(n))
 		input := a.input(n, 0)
-		return slices.Concat(input, a.expressions(n.list("expressions"), input))
+		return slices.Concat(input, a.expressions(n.List("expressions"), input))
 	case "COMPARISON_JOIN", "ASOF_JOIN", "DELIM_JOIN", "ANY_JOIN", "CROSS_PRODUCT", "POSITIONAL_JOIN":
 		return a.join(n)
 	case "UNION", "EXCEPT", "INTERSECT":
@@ -38,16 +40,16 @@ func (a *analysis) columnsOf(n node) []value {
 	case "RECURSIVE_CTE":
 		return a.combine(n, true)
 	case "MATERIALIZED_CTE":
-		a.bound[n.number("table_index")] = a.input(n, 0)
+		a.bound[n.Number("table_index")] = a.input(n, 0)
 		return a.input(n, 1)
 	case "CTE_REF":
-		return a.checkWidth(n, a.bound[n.number("cte_index")])
+		return a.checkWidth(n, a.bound[n.Number("cte_index")])
 	case "DELIM_GET":
 		return a.outerColumns(n)
 	case "EXPRESSION_GET":
 		return a.values(n)
 	case "CHUNK_GET":
-		return make([]value, len(n.items("chunk_types")))
+		return make([]value, len(n.Items("chunk_types")))
 	case "DUMMY_SCAN", "CREATE_VIEW", "CREATE_MACRO":
 		return make([]value, 1)
 	case "DELETE":
@@ -62,56 +64,56 @@ func (a *analysis) columnsOf(n node) []value {
 	}
 }
 
-func (a *analysis) input(n node, i int) []value {
-	children := n.list("children")
+func (a *analysis) input(n plantree.Node, i int) []value {
+	children := n.List("children")
 	if i >= len(children) {
-		a.fail("%s lacks an input", n.text("type"))
+		a.fail("%s lacks an input", n.Text("type"))
 		return nil
 	}
 	return a.operator(children[i])
 }
 
 // numbersOuterRows reports whether a window is the bare row_number() with which DuckDB joins a lateral subquery.
-func numbersOuterRows(n node) bool {
-	return !slices.ContainsFunc(n.list("expressions"), func(e node) bool {
-		return e.text("type") != "WINDOW_ROW_NUMBER" || len(e.items("partitions"))+len(e.items("orders")) > 0
+func numbersOuterRows(n plantree.Node) bool {
+	return !slices.ContainsFunc(n.List("expressions"), func(e plantree.Node) bool {
+		return e.Text("type") != "WINDOW_ROW_NUMBER" || len(e.Items("partitions"))+len(e.Items("orders")) > 0
 	})
 }
 
-func (a *analysis) get(n node) []value {
-	indexes := n.list("column_indexes")
+func (a *analysis) get(n plantree.Node) []value {
+	indexes := n.List("column_indexes")
 	columns := make([]value, max(len(indexes), 1))
-	if len(n.items("children")) > 0 {
+	if len(n.Items("children")) > 0 {
 		return a.tableFunction(n, indexes, columns)
 	}
-	if n.text("name") != "seq_scan" {
+	if n.Text("name") != "seq_scan" {
 		return columns
 	}
 
-	source := n.child("function_data")
-	table := Table{strings.ToLower(source.text("schema")), strings.ToLower(source.text("table"))}
+	source := n.Child("function_data")
+	table := Table{strings.ToLower(source.Text("schema")), strings.ToLower(source.Text("table"))}
 	a.Reads[table] = true
 
-	names := n.items("names")
+	names := n.Items("names")
 	for i, index := range indexes {
-		if at := index.number("index"); at >= 0 && at < len(names) {
+		if at := index.Number("index"); at >= 0 && at < len(names) {
 			name, _ := names[at].(string)
-			columns[i] = value{{table: table, scan: n.number("table_index"), path: strings.ToLower(name)}}
+			columns[i] = value{{table: table, scan: n.Number("table_index"), path: strings.ToLower(name)}}
 		}
 	}
 	return columns
 }
 
 // tableFunction fills the columns of a function such as unnest, and appends the input that it passes on.
-func (a *analysis) tableFunction(n node, indexes []node, columns []value) []value {
+func (a *analysis) tableFunction(n plantree.Node, indexes []plantree.Node, columns []value) []value {
 	input := a.input(n, 0)
-	passed := n.items("projected_input")
+	passed := n.Items("projected_input")
 	arguments := input[:max(len(input)-len(passed), 0)]
 
-	if n.text("name") == "unnest" && len(arguments) == 1 {
+	if n.Text("name") == "unnest" && len(arguments) == 1 {
 		a.use(arguments[0], Tested)
 		for i := range columns {
-			if i >= len(indexes) || indexes[i].number("index") == 0 { // The other one is the ordinality.
+			if i >= len(indexes) || indexes[i].Number("index") == 0 { // The other one is the ordinality.
 				columns[i] = arguments[0].member("element")
 			}
 		}
@@ -120,40 +122,40 @@ func (a *analysis) tableFunction(n node, indexes []node, columns []value) []valu
 	}
 
 	for _, position := range passed {
-		columns = append(columns, a.at(input, toIndex(position)))
+		columns = append(columns, a.at(input, plantree.ToIndex(position)))
 	}
 	return columns
 }
 
-func (a *analysis) aggregate(n node) []value {
+func (a *analysis) aggregate(n plantree.Node) []value {
 	a.Aggregates = true
 	input := a.input(n, 0)
 
-	groups := a.expressions(n.list("groups"), input)
+	groups := a.expressions(n.List("groups"), input)
 	for _, group := range groups {
 		a.compute(group)
 	}
-	results := a.expressions(n.list("expressions"), input)
-	return slices.Concat(groups, results, make([]value, len(n.items("grouping_functions"))))
+	results := a.expressions(n.List("expressions"), input)
+	return slices.Concat(groups, results, make([]value, len(n.Items("grouping_functions"))))
 }
 
-func (a *analysis) join(n node) []value {
+func (a *analysis) join(n plantree.Node) []value {
 	left := a.input(n, 0)
-	outer := a.expressions(n.list("duplicate_eliminated_columns"), left)
+	outer := a.expressions(n.List("duplicate_eliminated_columns"), left)
 	if len(outer) > 0 {
 		a.correlated = append(a.correlated, outer)
 		defer func() { a.correlated = a.correlated[:len(a.correlated)-1] }()
 	}
 	right := a.input(n, 1)
 
-	for _, condition := range n.list("conditions") {
-		l, r := a.expression(condition.child("left"), left), a.expression(condition.child("right"), right)
-		a.compare(condition.text("comparison"), l, r)
+	for _, condition := range n.List("conditions") {
+		l, r := a.expression(condition.Child("left"), left), a.expression(condition.Child("right"), right)
+		a.compare(condition.Text("comparison"), l, r)
 	}
 	both := slices.Concat(left, right)
 	a.computeAll(n, both, "conditions", "duplicate_eliminated_columns")
 
-	switch n.text("join_type") {
+	switch n.Text("join_type") {
 	case "SEMI", "ANTI":
 		return left
 	case "RIGHT_SEMI", "RIGHT_ANTI":
@@ -164,7 +166,7 @@ func (a *analysis) join(n node) []value {
 	return both
 }
 
-func (a *analysis) outerColumns(n node) (columns []value) {
+func (a *analysis) outerColumns(n plantree.Node) (columns []value) {
 	if len(a.correlated) > 0 {
 		for _, v := range a.correlated[len(a.correlated)-1] {
 			columns = append(columns, v.with(func(o *origin) { o.correlated = true }))
@@ -174,22 +176,22 @@ func (a *analysis) outerColumns(n node) (columns []value) {
 }
 
 // checkWidth returns the columns that an operator takes from another place in the plan.
-func (a *analysis) checkWidth(n node, columns []value) []value {
-	if len(columns) != len(n.items("chunk_types")) {
-		a.fail("%s has %d columns, but its source has %d", n.text("type"), len(n.items("chunk_types")), len(columns))
+func (a *analysis) checkWidth(n plantree.Node, columns []value) []value {
+	if len(columns) != len(n.Items("chunk_types")) {
+		a.fail("%s has %d columns, but its source has %d", n.Text("type"), len(n.Items("chunk_types")), len(columns))
 	}
 	return columns
 }
 
 // combine returns the columns of a set operation. compares means that it looks for equal rows.
-func (a *analysis) combine(n node, compares bool) []value {
-	columns := make([]value, n.number("column_count"))
-	for child := range n.items("children") {
+func (a *analysis) combine(n plantree.Node, compares bool) []value {
+	columns := make([]value, n.Number("column_count"))
+	for child := range n.Items("children") {
 		input := a.input(n, child)
 		for i := range columns {
 			columns[i] = merge(columns[i], a.at(input, i))
 		}
-		a.bound[n.number("table_index")] = columns // The next part of a recursive query reads them.
+		a.bound[n.Number("table_index")] = columns // The next part of a recursive query reads them.
 	}
 
 	for i := 0; compares && i < len(columns); i++ {
@@ -199,9 +201,9 @@ func (a *analysis) combine(n node, compares bool) []value {
 }
 
 // values returns the columns of a VALUES list, which may have subqueries.
-func (a *analysis) values(n node) []value {
+func (a *analysis) values(n plantree.Node) []value {
 	a.computeAll(n, a.input(n, 0))
-	return make([]value, len(n.items("expr_types")))
+	return make([]value, len(n.Items("expr_types")))
 }
 
 func (a *analysis) at(columns []value, i int) value {

@@ -11,9 +11,11 @@ const maxTypeDepth = 32
 
 // Type is the type of a column or of a part of it.
 type Type struct {
-	Name     string // such as BIGINT, LIST, MAP or STRUCT, without parameters
-	Field    string // its name in a struct, if it has one
-	Children []Type // a list's element, a map's key and value, or a struct's fields
+	Name  string // such as BIGINT, LIST, MAP or STRUCT, without parameters
+	Field string // its name in a struct, if it has one
+	// Parameters are those of a type without parts, as in (10,2). They may be empty.
+	Parameters string
+	Children   []Type // a list's element, a map's key and value, or a struct's fields
 }
 
 var (
@@ -67,7 +69,7 @@ func (p *typeParser) readType(depth int) Type {
 	case t.Name == "STRUCT" || t.Name == "MAP" || t.Name == "UNION":
 		t.Children = p.readChildren(depth + 1)
 	default:
-		p.take(parameters)
+		t.Parameters = p.take(parameters)
 	}
 
 	for p.take(listSuffix) != "" {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -108,7 +109,7 @@ func (c *Catalog) merge(d Draft, set views.Set, rights acl.Access) error {
 				Kind: engine.Busy, Message: "somebody else has changed the view " + name + " meanwhile: try again", Cause: ErrConflict,
 			}
 		}
-		if t := c.topicNamed(name); losesTopic(was, w.view) && t != nil && t.Config.DeletionProtection {
+		if t := c.topicNamed(name); losesTopic(was, w.view) && t != nil && topicconfig.Protected(t.Configs) {
 			return invalid(ErrInUse, "the topic of the view %s is protected: set deletion.protection.enable to false first", name)
 		}
 

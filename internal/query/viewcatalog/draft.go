@@ -11,8 +11,8 @@ import (
 // Draft has the changes of a transaction, which nobody else sees before Commit. It is immutable, so a copy is a savepoint. The
 // zero value has no changes.
 type Draft struct {
-	writes map[string]write // by the view's name
-	entries []audit.Entry // are recorded with the outcome of Commit
+	writes  map[string]write // by the view's name
+	entries []audit.Entry    // are recorded with the outcome of Commit
 }
 
 type write struct {

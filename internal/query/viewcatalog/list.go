@@ -9,13 +9,13 @@ import (
 
 // Description is a view as the API shows it.
 type Description struct {
-	Name    string        `json:"name"`
-	Dialect views.Dialect `json:"dialect" doc:"duckdb or postgresql."`
-	Query   string        `json:"query"`
-	ColumnNames []string `json:"column_names,omitempty" doc:"Replace the names of the query's first columns."`
-	Uses        []string `json:"uses" doc:"The live tables and the views that the query names."`
-	Comment     string   `json:"comment,omitempty"`
-	Owner       string   `json:"owner" doc:"Has made the last change. A materialized view runs with this user's rights."`
+	Name        string        `json:"name"`
+	Dialect     views.Dialect `json:"dialect" doc:"duckdb or postgresql."`
+	Query       string        `json:"query"`
+	ColumnNames []string      `json:"column_names,omitempty" doc:"Replace the names of the query's first columns."`
+	Uses        []string      `json:"uses" doc:"The live tables and the views that the query names."`
+	Comment     string        `json:"comment,omitempty"`
+	Owner       string        `json:"owner" doc:"Has made the last change. A materialized view runs with this user's rights."`
 
 	Materialized *State `json:"materialized,omitempty" doc:"Absent for a plain view."`
 }

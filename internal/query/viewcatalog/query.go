@@ -13,9 +13,9 @@ import (
 // maxExpansions bounds the attempts for a table whose columns keep changing.
 const maxExpansions = 10
 
-// Query gives a query in DuckDB's dialect its views, and calls run with it. It does so again after engine.ErrTableChanged,
+// Run gives a query in DuckDB's dialect its views, and calls run with it. It does so again after engine.ErrTableChanged,
 // which comes before any row.
-func (c *Catalog) Query(ctx context.Context, q engine.Query, run func(engine.Query) error) (err error) {
+func (c *Catalog) Run(ctx context.Context, q engine.Query, run func(engine.Query) error) (err error) {
 	for range maxExpansions {
 		q.Views, err = c.viewsOf(ctx, q)
 		if err == nil {

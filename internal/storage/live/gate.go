@@ -45,10 +45,11 @@ type refresh struct {
 	done   chan struct{}
 
 	// These may be read once it is done.
-	view    *overlay.View
-	err     error
-	found   *due          // nil if it failed before it could trust the logs
-	skipped map[int]int64 // by partition, where the view ends although the log goes on
+	view     *overlay.View
+	position overlay.Position
+	err      error
+	found    *due          // nil if it failed before it could trust the logs
+	skipped  map[int]int64 // by partition, where the view ends although the log goes on
 	// midCommit means that the view may end after a transaction's marker in one log, and before it in another.
 	midCommit bool
 }

@@ -81,6 +81,7 @@ func (j *job) build(ctx context.Context) (*overlay.View, error) {
 	}
 
 	j.found = j.dueNow()
+	j.position = j.positionNow()
 	if j.tail.view != nil && !j.behind() {
 		return j.tail.view, nil
 	}

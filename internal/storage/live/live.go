@@ -117,6 +117,8 @@ type Dependencies struct {
 	RequestCopy func(context.Context, *metadata.Topic) error
 	// Committing returns the topics of the transactions that are decided, and may still lack a marker.
 	Committing func(context.Context) ([]uuid.UUID, error)
+	// Version returns the last version of a table that Redis knows, or 0.
+	Version func(ctx context.Context, location string) (int64, error)
 	// Held reports whether Redis may have an outdated state of a topic, which is about to be restored.
 	Held func(topic string) bool
 	// DiskLow reports whether the store shares a disk with Redis that is almost full.

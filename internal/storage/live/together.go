@@ -38,7 +38,9 @@ func (l *Tables) LoadTogether(ctx context.Context, entries []metadata.Table) (ma
 	views := map[string]*overlay.View{}
 	for i, r := range refreshes {
 		l.Observer.LiveLoaded(resultOf(nil))
-		views[entries[i].Location] = r.view
+		view := *r.view // The tail keeps its view while the logs move on without a new row.
+		view.Position = r.position
+		views[entries[i].Location] = &view
 		if r.midCommit {
 			err = errMidCommit
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -75,6 +76,7 @@ type Cluster struct {
 	Metadata   *metadata.Store
 	Storage    inspect.Live
 	Live       *live.Tables // nil without a remote tier
+	Views      *viewcatalog.Catalog
 	Keys       *lookup.Finder
 	Quotas     *quota.Manager
 	Freshness  freshness.Source

@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -101,42 +102,53 @@ func runSQL(q *request) error {
 		return err
 	}
 
-	query := engine.Query{Text: body.Query, Parameters: body.Params.RawMessage}
-	if body.MaxRows != nil {
-		query.MaxRows = min(*body.MaxRows, status.Limits.MaxRows)
-	}
-
 	// A query may outlast the server's write timeout. Setting a deadline fails only if the client is gone.
-	response := http.NewResponseController(q.w)
-	_ = response.SetWriteDeadline(time.Time{})
-	deliver := func(table *result.Table) {
-		_ = response.SetWriteDeadline(time.Now().Add(resultTimeout))
-		_ = writeResult(q.w, table, body.Format) // The client may be gone.
-	}
-	format := engine.Format(body.Format)
-	canStream := q.http.ProtoAtLeast(1, 1)
-	switch {
-	case body.isStream() && !canStream:
-		return noStreams()
-	case body.isStream():
-		err = q.streamResult(format, func(open opener) error { return q.opt.SQL.Stream(q.ctx, query, format, open) })
-	case body.isJSON():
-		err = q.opt.SQL.Run(q.ctx, query, deliver)
-	case !canStream:
-		err = q.opt.SQL.Run(q.ctx, query, deliver)
-		if failed, ok := errors.AsType[*engine.Error](err); ok && failed.TooLarge {
-			return noStreams()
+	_ = http.NewResponseController(q.w).SetWriteDeadline(time.Time{})
+
+	table, err := q.Views.Execute(q.ctx, body.Query, views.DuckDB)
+	if table != nil {
+		q.deliver(table, body.Format)
+	} else if err == nil {
+		query := engine.Query{Text: body.Query, Parameters: body.Params.RawMessage}
+		if body.MaxRows != nil {
+			query.MaxRows = min(*body.MaxRows, status.Limits.MaxRows)
 		}
-	default:
-		err = q.streamResult(format, func(open opener) error {
-			return q.opt.SQL.RunOrStream(q.ctx, query, deliver, format, open)
-		})
+		err = q.Views.Run(q.ctx, query, func(query engine.Query) error { return q.runQuery(query, &body) })
 	}
 
 	if failed, ok := errors.AsType[*engine.Error](err); ok {
 		return q.sqlError(failed)
 	}
 	return err
+}
+
+// runQuery sends the result as a request asks for it.
+func (q *request) runQuery(query engine.Query, body *sqlRequest) error {
+	deliver := func(table *result.Table) { q.deliver(table, body.Format) }
+	format := engine.Format(body.Format)
+	canStream := q.http.ProtoAtLeast(1, 1)
+	switch {
+	case body.isStream() && !canStream:
+		return noStreams()
+	case body.isStream():
+		return q.streamResult(format, func(open opener) error { return q.opt.SQL.Stream(q.ctx, query, format, open) })
+	case body.isJSON():
+		return q.opt.SQL.Run(q.ctx, query, deliver)
+	case !canStream:
+		err := q.opt.SQL.Run(q.ctx, query, deliver)
+		if failed, ok := errors.AsType[*engine.Error](err); ok && failed.TooLarge {
+			return noStreams()
+		}
+		return err
+	}
+	return q.streamResult(format, func(open opener) error {
+		return q.opt.SQL.RunOrStream(q.ctx, query, deliver, format, open)
+	})
+}
+
+func (q *request) deliver(table *result.Table, format string) {
+	_ = http.NewResponseController(q.w).SetWriteDeadline(time.Now().Add(resultTimeout))
+	_ = writeResult(q.w, table, format) // The client may be gone.
 }
 
 func writeResult(w http.ResponseWriter, table *result.Table, format string) error {

@@ -33,6 +33,25 @@ type View struct {
 	Metadata []byte // the view's metadata, as JSON
 
 	Difference Difference
+	// Position is set only by live.Tables.LoadTogether.
+	Position Position
+}
+
+// Position says how far a live table has got. Two equal ones of a topic have the same rows.
+type Position struct {
+	// Version changes with each commit that adds or deletes rows of the copied table.
+	Version     int64
+	IsCompacted bool  // A new record may remove an earlier row.
+	Logs        []Log // by partition
+}
+
+// Log is a partition of a live table, which has rows at offsets in [Start, End).
+type Log struct {
+	Start, End int64
+	// Trimmed is the offset below which DeleteRecords has removed the rows. Retention has removed those from there to Start.
+	Trimmed int64
+	// History is the same for as long as no offset can have got another record.
+	History string
 }
 
 // View uploads what an engine needs to read the base's rows that are not hidden and the added files, with some typed

@@ -1,0 +1,116 @@
+// Package periods finds out whether a query can be computed period by period. It reads the plan that DuckDB has bound, so
+// both dialects, views and aliases make no difference.
+//
+// It follows each column of the tables up through the plan. A result's column is a time column if its value is a function of
+// one source column. The query is separable by it if the rows with some value depend only on the source rows that give that
+// value. It errs on one side only: whatever it does not know is not separable.
+package periods
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/plantree"
+)
+
+// Table names a table as the query spells it, in lower case.
+type Table struct{ Schema, Name string }
+
+// Query is what a plan shows.
+type Query struct {
+	// Scans counts how often each table is read.
+	Scans map[Table]int
+	// IsVolatile means that the result can change without a change of the tables, as with now().
+	IsVolatile bool
+	// Time is the best time column of the result, or nil if it has none.
+	Time *Column
+}
+
+// Column is a date or a time in the result.
+type Column struct {
+	Index int
+	// Origins has several if the query has a UNION.
+	Origins []Origin
+	// IsGrouped means that the query is a rollup by this column.
+	IsGrouped bool
+	// Obstacle says for people why the query is not separable, as in "has a LIMIT". It is empty if the query is.
+	Obstacle string
+}
+
+// Origin says how a column follows from a table. Its expressions read the table's columns by their names.
+type Origin struct {
+	Table Table
+	Value string // gives the column's value for a row of the table
+	// Field is the one column or nested field that Value reads, and FieldType is DuckDB's name for its type.
+	Field, FieldType string
+}
+
+// Analyse takes the value of lineage.PlanExpression.
+func Analyse(serialized []byte) (*Query, error) {
+	plan, err := plantree.Parse(serialized)
+	if err != nil {
+		return nil, err
+	}
+
+	w := &walk{common: map[int]relation{}}
+	root := w.operator(plan)
+	return &Query{Scans: root.scans, IsVolatile: isVolatile(map[string]any(plan)), Time: root.bestColumn()}, nil
+}
+
+// bestColumn prefers a column that makes the query a rollup, and then one that makes it separable.
+func (r relation) bestColumn() (best *Column) {
+	rank := func(c *Column) int {
+		rank := 1
+		if c.IsGrouped {
+			rank += 2
+		}
+		if c.Obstacle == "" {
+			rank++
+		}
+		return rank
+	}
+
+	for i, t := range r.columns {
+		if t == nil || !IsTime(t.typeID) {
+			continue
+		}
+
+		c := &Column{Index: i, Origins: t.origins, IsGrouped: t.isGrouped, Obstacle: t.obstacle}
+		for _, o := range t.origins {
+			if c.Obstacle == "" && r.scans[o.Table] > 1 {
+				c.Obstacle = "reads " + o.Table.Name + " more than once"
+			}
+		}
+		if best == nil || rank(c) > rank(best) {
+			best = c
+		}
+	}
+	return best
+}
+
+// IsTime reports whether one of DuckDB's types is a date or a timestamp.
+func IsTime(typeName string) bool {
+	return typeName == "DATE" || strings.HasPrefix(typeName, "TIMESTAMP")
+}
+
+// volatileFunctions are those whose results do not follow from their arguments. age has a form that reads the clock.
+var volatileFunctions = strings.Fields(`age current_connection_id current_date current_localtime current_localtimestamp
+	current_query current_query_id current_transaction_id gen_random_uuid get_current_time get_current_timestamp now random
+	today transaction_timestamp txid_current uuid uuidv4 uuidv7`)
+
+// isVolatile searches a part of a plan, with the bodies of its lambdas.
+func isVolatile(part any) bool {
+	switch part := part.(type) {
+	case []any:
+		return slices.ContainsFunc(part, isVolatile)
+	case map[string]any:
+		n := plantree.Node(part)
+		name := n.Text("name")
+		if n.Class() == "BOUND_FUNCTION" && slices.Contains(volatileFunctions, name) && (name != "age" || len(n.List("children")) == 1) {
+			return true
+		}
+		return n.Text("type") == "LOGICAL_SAMPLE" || slices.ContainsFunc(slices.Collect(maps.Values(part)), isVolatile)
+	}
+	return false
+}

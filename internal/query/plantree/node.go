@@ -1,0 +1,83 @@
+// Package plantree reads the plans that DuckDB serializes as JSON.
+package plantree
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+)
+
+// Node is an object of a serialized plan. Its methods give zero values for members that it lacks. Its numbers are of the type
+// json.Number, so that constants stay exact.
+type Node map[string]any
+
+// Parse returns the root of the one plan in a value of json_serialize_plan.
+func Parse(serialized []byte) (Node, error) {
+	var result struct {
+		Plans        []Node
+		ErrorMessage string `json:"error_message"`
+	}
+	decoder := json.NewDecoder(bytes.NewReader(serialized))
+	decoder.UseNumber()
+	if err := decoder.Decode(&result); err != nil {
+		return nil, fmt.Errorf("decode plan: %w", err)
+	}
+
+	if len(result.Plans) != 1 {
+		return nil, fmt.Errorf("plan query: %s", result.ErrorMessage)
+	}
+	return result.Plans[0], nil
+}
+
+// Text returns a member that is a string.
+func (n Node) Text(key string) string {
+	text, _ := n[key].(string)
+	return text
+}
+
+// Number returns a member as ToIndex does.
+func (n Node) Number(key string) int { return ToIndex(n[key]) }
+
+// ToIndex returns -1 for the largest numbers, which stand for virtual columns such as rowid.
+func ToIndex(v any) int {
+	const virtual = 1 << 31
+	text, _ := v.(json.Number)
+	number, _ := text.Float64()
+	if number >= virtual {
+		return -1
+	}
+	return int(number)
+}
+
+// Child returns a member that is an object.
+func (n Node) Child(key string) Node {
+	child, _ := n[key].(map[string]any)
+	return child
+}
+
+// Items returns a member that is an array.
+func (n Node) Items(key string) []any {
+	items, _ := n[key].([]any)
+	return items
+}
+
+// List returns a member that is an array of objects.
+func (n Node) List(key string) (nodes []Node) {
+	for _, item := range n.Items(key) {
+		child, _ := item.(map[string]any)
+		nodes = append(nodes, child)
+	}
+	return nodes
+}
+
+// Class returns the class of an expression, or "" for any other object.
+func (n Node) Class() string { return n.Text("expression_class") }
+
+// TypeID returns the name of an expression's type, without its parameters.
+func (n Node) TypeID() string { return n.Child("return_type").Text("id") }
+
+// ConstantText returns the value of an expression that is a string constant.
+func (n Node) ConstantText() (text string, ok bool) {
+	text, ok = n.Child("value")["value"].(string)
+	return text, ok && n.Class() == "BOUND_CONSTANT"
+}

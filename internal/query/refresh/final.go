@@ -1,0 +1,78 @@
+package refresh
+
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/metadata/views"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
+)
+
+// A period of a rollup is final once its source has expired one of its records: computing it again would replace the true sum by
+// that of the rest. Expired rows cannot tell which period they had. So each of the view's rows has a header with the first offset
+// of its period in each partition, as in 5f3a9c01-0@1200,5f3a9c01-1@1187. The topic thus knows its final periods through
+// takeovers, backups and the loss of Redis.
+const originsHeader = "korvet.view.origins"
+
+// label begins the names of a source's partitions. It is the random end of the topic's id.
+func (s *source) label() string { return hex.EncodeToString(s.id[12:]) + "-" }
+
+// origins returns the query for each period's header. rowsOf gives the table that has a driver's rows in scope.
+func (j *job) origins(rowsOf func(driver) string) string {
+	if !j.plan.isRollup {
+		return "SELECT 0::BIGINT AS period, '' AS origins WHERE false"
+	}
+
+	var firsts []string
+	for _, d := range j.plan.drivers {
+		s := j.sources[d.table]
+		firsts = append(firsts, fmt.Sprintf("SELECT %s, concat('%s', %s, '@', min(%s)) FROM %s GROUP BY 1, %[3]s",
+			j.plan.periodOf(d.Value), s.label(), s.partition(), s.offset(), rowsOf(d)))
+	}
+	return fmt.Sprintf("SELECT period, string_agg(origin, ',' ORDER BY origin) AS origins FROM (%s) AS t(period, origin) "+
+		"WHERE period <> %d GROUP BY period", strings.Join(firsts, " UNION ALL "), nullPeriod)
+}
+
+// finalPeriods returns the query for the final periods among the stored rows in scope. It fails if there are some that the plan
+// cannot keep.
+func (j *job) finalPeriods(inScope string) string {
+	m := j.view.Materialization
+	expired := j.expiredOffsets()
+	if len(expired) == 0 || j.own == nil || m.Result == nil || m.Result.ID != m.ID { // A new view inherits no rows.
+		return "SELECT 0::BIGINT AS period WHERE false"
+	}
+
+	period := "period"
+	if !j.keepsShape(m.Result) {
+		period = "CAST(error(" + sqltext.Literal("the view has final periods, whose source rows have expired, so its columns, key and "+
+			"grouping by time cannot change: keep them, give the new query another name, or drop the view first to lose those periods") +
+			" || left(origin, 0)) AS BIGINT)"
+	}
+	return fmt.Sprintf(`SELECT DISTINCT %s AS period
+		FROM (SELECT period, unnest(string_split(origins, ',')) AS origin FROM (SELECT DISTINCT period, origins FROM "stored rows" WHERE %s))
+		JOIN (VALUES %s) AS t(log, low, high) ON log = split_part(origin, '@', 1)
+		WHERE TRY_CAST(split_part(origin, '@', 2) AS BIGINT) BETWEEN low AND high`, period, inScope, strings.Join(expired, ", "))
+}
+
+// expiredOffsets returns a row of VALUES for each partition in which retention has removed rows. Those that DeleteRecords has
+// removed count as deleted instead.
+func (j *job) expiredOffsets() (rows []string) {
+	for _, s := range j.sources {
+		for partition, log := range s.position.Logs {
+			if log.Start > log.Trimmed {
+				rows = append(rows, fmt.Sprintf("('%s%d', %d::BIGINT, %d::BIGINT)", s.label(), partition, log.Trimmed, log.Start-1))
+			}
+		}
+	}
+	return rows
+}
+
+// keepsShape reports whether rows of an earlier result can stand beside those of the plan. Their types may differ, since the
+// table converts them.
+func (j *job) keepsShape(was *views.Result) bool {
+	now := j.plan.result(j.view.Materialization)
+	hasSameName := func(a, b views.Column) bool { return a.Name == b.Name }
+	return j.storesTime() && was.Period == now.Period && slices.Equal(was.Key, now.Key) && slices.EqualFunc(was.Columns, now.Columns, hasSameName)
+}

@@ -17,6 +17,9 @@ var (
 	SchemaDefaults = Feature{"defaults in the rows of older schemas", 9}
 	LocalEpochs    = Feature{"columns declared as " + localSeconds + " or " + localMicros, 9}
 	NestedTypes    = Feature{"declared types of fields in lists and maps", 9}
+	ExactTypes     = Feature{"quoted names and columns declared as int, float, uuid, binary, list, map or struct", 9}
+	// ManyDeclarations raises the limit on declared columns.
+	ManyDeclarations = Feature{"more than 256 declared columns", 9}
 	// Views share their names with topics, and only its refresher may write to a materialized one.
 	Views = Feature{"views", 9}
 )

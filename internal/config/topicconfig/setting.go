@@ -158,16 +158,16 @@ func SplitList(v string) []string {
 	if strings.TrimSpace(v) == "" {
 		return nil
 	}
-	words := strings.Split(v, ",")
-	for i := len(words) - 1; i > 0; i-- { // the comma in a column's type decimal(10,2) separates nothing
-		if strings.Contains(words[i], ")") && openDecimal.MatchString(words[i-1]) {
-			words = slices.Replace(words, i-1, i+1, words[i-1]+","+words[i])
+
+	var items []string
+	for {
+		end := itemEnd(v)
+		items = append(items, strings.TrimSpace(v[:end]))
+		if end == len(v) {
+			return items
 		}
+		v = v[end+1:]
 	}
-	for i := range words {
-		words[i] = strings.TrimSpace(words[i])
-	}
-	return words
 }
 
 // distinct removes duplicates, keeping the first occurrence.

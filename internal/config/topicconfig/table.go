@@ -165,9 +165,8 @@ func table() []Setting {
 				"columns of an existing table. A new typed table gets `_kafka_`. To remove a prefix, set an empty value."},
 		{Name: remoteColumns, Type: List, Default: "", Product: true, Effect: Active, check: checkColumns,
 			Doc: "Declares column types for fields and nested paths, as in `price:decimal(10,2),items.element.id:long`, and " +
-				"turns typed columns on. The [types](column-types.md#declared-types) are `boolean`, `long`, `double`, " +
-				"`string`, `json`, `date`, `decimal(P,S)`, `decimal_bytes(P,S)`, `timestamp`, `timestamp_s`, " +
-				"`timestamp_us`, `timestamp_ntz`, `timestamp_ntz_s` and `timestamp_ntz_us`. A declared column is never " +
+				"turns typed columns on. The [types](column-types.md#declared-types) include numbers, text, times, " +
+				"`decimal(P,S)`, `list<T>`, `map<K,V>` and `struct<name:T>`. A declared column is never " +
 				"widened: a value that does not convert is null. Changing a type backfills the table."},
 		{Name: HistoryValues, Type: String, Default: KeepValues, Product: true, Effect: Active,
 			Choices: []string{KeepValues, DropValues},

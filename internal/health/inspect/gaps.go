@@ -3,6 +3,7 @@ package inspect
 import (
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
@@ -51,7 +52,7 @@ func (t *Table) ColumnGaps(format typedcolumns.Format) (gaps ColumnGaps) {
 }
 
 // IdleDeclarations returns the declared names with dots that give no value its type, although the table has rows.
-func (t *Table) IdleDeclarations(types map[string]string) []string {
+func (t *Table) IdleDeclarations(declarations []topicconfig.Declaration) []string {
 	if t.files == nil || t.files.DataFiles() == 0 {
 		return nil
 	}
@@ -63,7 +64,7 @@ func (t *Table) IdleDeclarations(types map[string]string) []string {
 			return c.Field == name && (c.IsPending() || t.files.Any(hasValues))
 		})
 	}
-	return slices.DeleteFunc(typedcolumns.Unapplied(columns, types), hasOwnColumn)
+	return slices.DeleteFunc(typedcolumns.Unapplied(columns, declarations), hasOwnColumn)
 }
 
 // newestOwnFile returns the newest of korvet's files that end a partition, or nil.

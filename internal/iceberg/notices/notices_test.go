@@ -44,7 +44,7 @@ func TestAFieldsNameStaysTextInThePrintedCommand(t *testing.T) {
 func TestAnyDeclarationEndsTheWarningAboutText(t *testing.T) {
 	for declared, want := range map[string]int{"": 1, "long": 0, "string": 0} {
 		set := withValues("km", `"far"`)
-		set.Declare(map[string]string{"km": declared})
+		set.Declare([]topicconfig.Declaration{{Field: "km", Type: declared}})
 
 		if got := withMixedText(set.Promoted()).Warnings(); len(got) != want {
 			t.Errorf("declared as %q: %v", declared, got)

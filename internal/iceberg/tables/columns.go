@@ -11,6 +11,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
@@ -40,10 +41,10 @@ func (s *State) HasEventColumns() bool {
 	})
 }
 
-// ColumnsFor returns the typed columns for new rows, given a topic's format and its declared types by field. It returns
+// ColumnsFor returns the typed columns for new rows, given a topic's format and its declarations. It returns
 // nil if the rows have only raw values.
 func (s *State) ColumnsFor(
-	limits typedcolumns.Limits, format typedcolumns.Format, declared map[string]string,
+	limits typedcolumns.Limits, format typedcolumns.Format, declared []topicconfig.Declaration,
 ) *typedcolumns.Set {
 	set := s.Columns(limits)
 	set.SetFormat(format)

@@ -61,6 +61,18 @@ func (s *Shredder) indexAuto(all []Column) {
 	}
 }
 
+// deferMember keeps a member without a column for putDeferred. f is nil unless paths begin with the member.
+func (s *Shredder) deferMember(f *fieldColumns, name, raw []byte) {
+	if s.format.DeclaredOnly {
+		return
+	}
+
+	if f != nil {
+		name = []byte(f.name)
+	}
+	s.auto.deferred = append(s.auto.deferred, rawMember{name, raw})
+}
+
 // putDeferred fills the columns that have the deferred members' names in another case. If the object has filled such a
 // column already, the member needs one of its own. The results are those of putObject.
 func (s *Shredder) putDeferred(source Source, adds bool) (unfit int, fits bool) {

@@ -2,12 +2,14 @@ package typedcolumns
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record"
 )
@@ -21,6 +23,7 @@ type modelTable struct {
 	limits   Limits
 	format   Format
 	declared map[string]string
+	ordered  []topicconfig.Declaration // follow the declared ones
 	registry registry
 
 	records  []*record.Record
@@ -46,10 +49,24 @@ func newAutoTable(t testing.TB) *modelTable {
 	return m
 }
 
+// byName returns the declarations of types by field, sorted.
+func byName(types map[string]string) (declarations []topicconfig.Declaration) {
+	for _, name := range slices.Sorted(maps.Keys(types)) {
+		if types[name] != "" {
+			declarations = append(declarations, topicconfig.Declaration{Field: name, Type: types[name]})
+		}
+	}
+	return declarations
+}
+
+func (m *modelTable) declarations() []topicconfig.Declaration {
+	return append(byName(m.declared), m.ordered...)
+}
+
 func (m *modelTable) set() *Set {
 	s := NewSet(m.schema, m.lastID, m.limits)
 	s.SetFormat(m.format)
-	s.Declare(m.declared)
+	s.Declare(m.declarations())
 	return s
 }
 

@@ -82,7 +82,7 @@ func TestDocumentsWidenAndFillDeclaredColumns(t *testing.T) {
 	r := &registry{}
 	encode := documentEncodings(t, r)["JSON"]
 	s := newSet(Format{Debezium: true})
-	s.Declare(map[string]string{"price": "decimal(6,2)", "ship.on": "timestamp"})
+	s.Declare(byName(map[string]string{"price": "decimal(6,2)", "ship.on": "timestamp"}))
 	first := &record.Record{Value: encode("r", `{"n":1,"price":{"$numberDecimal":"1.5"},"ship":{"on":{"$date":1000}}}`)}
 	second := &record.Record{Value: encode("u", `{"n":2.5,"w":{"$numberDouble":"NaN"}}`)}
 	s = learned(t, learned(t, s, r, first), r, second)

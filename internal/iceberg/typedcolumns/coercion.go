@@ -8,8 +8,9 @@ import (
 
 // coercion converts JSON to a type that does not adapt to its values.
 type coercion struct {
-	kind kind
-	typ  *decode.Type // reads the JSON; nil if member.coerce does
+	kind   kind
+	typ    *decode.Type    // reads the JSON; nil if member.coerce does
+	nested *nestedCoercion // reads it instead, for a declared list, map or struct
 }
 
 func (c *Column) coercion() coercion {
@@ -21,8 +22,11 @@ func (c *Column) coercion() coercion {
 		rule.typ = decode.DecimalFromBytes(c.Precision, c.Scale)
 	}
 
-	if c.Kind == datafile.Decimal && c.Declared() {
+	switch {
+	case c.Kind == datafile.Decimal && c.Declared():
 		rule.typ = rule.typ.TakingComputed()
+	case c.Kind.Nested() && c.Declared():
+		rule.nested = newNestedCoercion(&c.Column)
 	}
 	return rule
 }
@@ -39,6 +43,8 @@ func (c coercion) read(arena *decode.Arena, raw []byte, cell *datafile.Cell) boo
 	case jsonscan.IsNull(raw):
 		*cell = datafile.Cell{}
 		return true
+	case c.nested != nil:
+		return c.nested.read(arena, raw, cell)
 	case c.typ != nil:
 		arena.ReadJSON(c.typ, raw, cell)
 	default:

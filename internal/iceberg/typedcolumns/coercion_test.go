@@ -34,7 +34,7 @@ func TestADeclaredDecimalTakesOnlyRoundingErrors(t *testing.T) {
 
 func TestARoundedNumberKeepsItsRawValue(t *testing.T) {
 	s := newSet(Format{})
-	s.Declare(map[string]string{"n": "decimal(10,2)"})
+	s.Declare(byName(map[string]string{"n": "decimal(10,2)"}))
 	expectHeld(t, s, nil, nil, map[string]bool{`{"n":19.99}`: true, `{"n":19.990000000000002}`: false})
 }
 

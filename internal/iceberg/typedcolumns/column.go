@@ -29,6 +29,7 @@ type Column struct {
 	decoding   *Decoding      // of its table; nil for the zero value
 	fixed      datafile.Names // of its table
 	rank       int            // orders the columns that one commit adds
+	place      int            // among the table's columns, from 1, if the format prescribes their order
 	firstNewID int            // the lowest of its field ids that the table does not have yet, or 0
 }
 
@@ -162,9 +163,11 @@ func (c Column) NeedsFormat3() bool {
 	return c.Source != Value || c.input != plainJSON || c.path || c.kind > kindTimestampSeconds || c.isLocalEpoch()
 }
 
-// NeedsFormat9 reports whether korvet 0.8.0 would not recognize the column's comment.
+// NeedsFormat9 reports whether korvet 0.8.0 would not recognize the column's comment, or its declaration.
 func (c Column) NeedsFormat9() bool {
-	return c.HasDefaults() || c.HasDeclaredType() || (c.isLocalEpoch() && c.kind != kindTimestamp)
+	newKinds := []datafile.Kind{datafile.Int, datafile.Float, datafile.Binary, datafile.UUID}
+	hasNewType := c.Declared() && slices.Contains(newKinds, c.Kind)
+	return hasNewType || c.HasDefaults() || c.HasDeclaredType() || (c.isLocalEpoch() && c.kind != kindTimestamp)
 }
 
 // UsesIDUpTo reports whether the column, or a field that was added to it, has an uncommitted id that is at most lastID.
@@ -172,6 +175,11 @@ func (c Column) NeedsFormat9() bool {
 func (c Column) UsesIDUpTo(lastID int) bool { return c.firstNewID != 0 && c.firstNewID <= lastID }
 
 func (c *Column) key() field { return field{c.Source, c.Field} }
+
+// hasTypeOf reports whether the column converts values as a declared one does.
+func (c *Column) hasTypeOf(want *Column) bool {
+	return c.kind == want.kind && c.path == want.path && sameDeclaration(&c.Column, &want.Column)
+}
 
 func (c *Column) setKind(k kind) {
 	c.kind, c.Kind = k, kindOf[k].stored

@@ -31,12 +31,13 @@ type Set struct {
 	schema int
 	topic  string
 	fixed  datafile.Names
+	order  []int // the ids of the schema's columns
 
 	decoding *Decoding // nil for the zero value
 
 	mu       sync.RWMutex
 	version  int
-	declared map[string]string // the topic's types by field; nil unless nested fields follow them
+	declared map[string]string // the topic's types by path; nil unless nested fields follow them
 	nextID   int
 	list     []Column               // by id
 	fields   map[field][]int        // positions in list, except those of Empty columns
@@ -51,6 +52,10 @@ func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
 	s := &Set{
 		limits: limits, schema: schema.ID, nextID: lastID + 1, fields: map[field][]int{}, names: map[string]bool{},
 		fixed: FixedNames(schema), ranks: map[field]int{}, known: map[field]bool{},
+	}
+
+	for _, f := range schema.Fields() {
+		s.order = append(s.order, f.ID)
 	}
 
 	byID := slices.SortedFunc(slices.Values(schema.Fields()), func(a, b iceberg.NestedField) int { return a.ID - b.ID })

@@ -154,7 +154,7 @@ func (c *Column) parseFieldNotes(text string) (rest string, ok bool) {
 		}
 
 		// An engine may have changed the field's type or the comment.
-		if stated, valid := declaredColumn(types[path]); valid && path != "" && stated.Type().Equals(icebergType(f)) {
+		if stated, valid := declaredPrimitive(types[path]); valid && path != "" && stated.Type().Equals(icebergType(f)) {
 			f.DeclaredType = types[path]
 		}
 	})

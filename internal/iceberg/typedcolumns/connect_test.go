@@ -144,7 +144,7 @@ func TestADeclaredTypeGivesTheSameWithEveryConverterAndWithoutASchema(t *testing
 
 		for name, in := range records {
 			s := newSet(Format{Debezium: true})
-			s.Declare(map[string]string{"c": c.declared})
+			s.Declare(byName(map[string]string{"c": c.declared}))
 			if got := columnC(t, learned(t, s, r, in), r, in); got != c.want {
 				t.Errorf("%s, %s %s as %s: %s, want %s", name, c.typ, c.name, c.declared, got, c.want)
 			}

@@ -7,23 +7,30 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
-// Declare applies a topic's declared types, given as type names by field. A column gets a pending replacement if its
-// declared type changes, or if the records must decide its type because the declaration is gone.
-func (s *Set) Declare(types map[string]string) {
+// Declare applies a topic's declared types, and adds new columns in their order. A column gets a pending replacement if
+// its declared type changes, or if the records must decide its type because the declaration is gone.
+func (s *Set) Declare(declarations []topicconfig.Declaration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	source := s.format.valueSource()
-	types = s.withFieldNames(types, source)
-	if s.format.NestedTypes && !s.format.RawValues {
-		s.declared = map[string]string{}
-		maps.Copy(s.declared, types)
+	if s.format.DeclaredOnly {
+		s.declareOnly(declarations)
+		return
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(types)) {
-		s.declareField(field{source, name}, types[name])
+	source := s.format.valueSource()
+	declarations = s.withFieldNames(declarations, source)
+	if s.format.NestedTypes && !s.format.RawValues {
+		s.declared = pathTypes(declarations)
+	}
+
+	isDeclared := map[string]bool{}
+	for _, d := range declarations {
+		isDeclared[d.Field] = true
+		s.declareField(source, d)
 	}
 	if s.format.RawValues { // the columns that are left from another format keep their types
 		return
@@ -32,7 +39,7 @@ func (s *Set) Declare(types map[string]string) {
 
 	// What remains are the fields without a declaration, including those whose declaration was removed.
 	for _, c := range slices.Clone(s.list) {
-		if c.Role != Primary || c.Source != source || types[c.Field] != "" {
+		if c.Role != Primary || c.Source != source || isDeclared[c.Field] {
 			continue
 		}
 
@@ -41,6 +48,17 @@ func (s *Set) Declare(types map[string]string) {
 			s.inferAgain(*target)
 		}
 	}
+}
+
+// pathTypes returns the types of the declared paths, by path.
+func pathTypes(declarations []topicconfig.Declaration) map[string]string {
+	types := map[string]string{}
+	for _, d := range declarations {
+		if d.IsPath() {
+			types[d.Field] = d.Type
+		}
+	}
+	return types
 }
 
 // inferAgain replaces a column with one that takes its type from the values that the backfill meets.
@@ -52,14 +70,15 @@ func (s *Set) inferAgain(c Column) {
 }
 
 // declareField gives a top-level field its declared type, or a path its column.
-func (s *Set) declareField(f field, typeName string) {
-	c, ok := declaredColumn(typeName)
+func (s *Set) declareField(source Source, d topicconfig.Declaration) {
+	f := field{source, d.Field}
+	c, ok := declaredColumn(d.Type)
 	if !ok {
 		return
 	}
 
 	c.Field, c.Source = f.name, f.source
-	c.path = strings.Contains(f.name, ".")
+	c.path = d.IsPath()
 	if _, decoded := s.format.adds(f.source); decoded {
 		c.input = schemaOrJSON
 	}
@@ -88,7 +107,7 @@ func (s *Set) declare(want Column) {
 		want.takeZoneOf(c)
 	}
 
-	same := c != nil && c.kind == want.kind && c.Type().Equals(want.Type()) && (c.path || !want.path)
+	same := c != nil && c.hasTypeOf(&want)
 	switch {
 	// A field without a column has had no values, so it needs no backfill. A path may have had values, since they are
 	// nested in another field.
@@ -166,6 +185,10 @@ func (s *Set) promoted(ready func(pending *Column) bool) *Set {
 		c.Role = Primary
 		p.version++
 	}
+
+	if p.format.DeclaredOnly {
+		p.remove(func(c Column) bool { return c.Role == Retired })
+	}
 	return p
 }
 
@@ -180,7 +203,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 	p := &Set{
 		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version, topic: s.topic,
 		fields: map[field][]int{}, names: maps.Clone(s.names), decoding: s.decoding, fixed: s.fixed,
-		ranks: maps.Clone(s.ranks), known: map[field]bool{}, declared: s.declared,
+		ranks: maps.Clone(s.ranks), known: map[field]bool{}, declared: s.declared, order: s.order,
 	}
 	for _, c := range s.list {
 		if keep(c) {
@@ -225,6 +248,7 @@ func Evolve(schema *iceberg.Schema, columns []Column) *iceberg.Schema {
 		_, untouched := positions[f.Name]
 		return untouched && typed[f.ID]
 	})
+	sortByPlace(fields, columns)
 	actual, expected := splitExpected(fields)
 	return withFields(schema, append(actual, expected...))
 }

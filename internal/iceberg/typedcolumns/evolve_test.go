@@ -46,7 +46,7 @@ func TestDeclaredTypesConvertAndNeverWiden(t *testing.T) {
 		{"timestamp_s", `1700000000.25`, "a=1700000000250000"},
 	} {
 		s, value := NewSet(fixed(), datafile.HeaderValueID, defaultLimits), `{"a":`+c[1]+`}`
-		s.Declare(map[string]string{"a": c[0]})
+		s.Declare(byName(map[string]string{"a": c[0]}))
 		s.Learn(values(value)) // The first value decides whether a time has a zone.
 		if s = backfilled(s); s.Learn(values(value)) || shredded(s, value) != c[2] {
 			t.Errorf("%s as %s gives %q in %s, want %q", c[1], c[0], shredded(s, value), s, c[2])
@@ -61,7 +61,7 @@ func TestOnlyAChangedTypeNeedsABackfill(t *testing.T) {
 		{"string", "a string"}, {"timestamp", "a string, a_pending_timestamp timestamp"}, {"timestamp", "a timestamp"},
 		{"", "a timestamp, a_pending_string string"},
 	} {
-		if s.Declare(map[string]string{"a": step[0]}); s.String() != step[1] {
+		if s.Declare(byName(map[string]string{"a": step[0]})); s.String() != step[1] {
 			t.Errorf("declared %q: %s, want %s", step[0], s, step[1])
 		}
 		s = backfilled(s)
@@ -73,7 +73,7 @@ func FuzzDeclaredTimestamp(f *testing.F) {
 		f.Add(seed)
 	}
 	s := NewSet(fixed(), datafile.HeaderValueID, defaultLimits)
-	s.Declare(map[string]string{"a": "timestamp"})
+	s.Declare(byName(map[string]string{"a": "timestamp"}))
 	f.Fuzz(func(t *testing.T, raw string) {
 		cells, _ := NewShredder(s.Columns()).Cells(fmt.Appendf(nil, `{"a":%s}`, raw))
 		if c := cells[0]; c.Valid && (c.Int < decode.MinSeconds*1e6 || c.Int >= decode.EndSeconds*1e6) {

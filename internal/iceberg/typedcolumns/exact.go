@@ -82,8 +82,8 @@ func (s *Shredder) holdsJSON(position int, raw []byte) bool {
 		return false
 	case c.kind == kindJSON && cell.Valid:
 		return bytes.Equal(cell.Bytes, raw)
-	case s.types[position] != nil:
-		return decode.Value{Type: s.types[position], Cell: cell}.EqualsJSON(raw)
+	case s.rules[position].typ != nil:
+		return decode.Value{Type: s.rules[position].typ, Cell: cell}.EqualsJSON(raw)
 	}
 	return decode.Value{Type: &typesOfKinds[c.kind], Cell: cell}.EqualsJSON(raw)
 }

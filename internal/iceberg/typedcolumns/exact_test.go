@@ -44,9 +44,9 @@ func expectHeld(t *testing.T, s *Set, r *registry, prefix []byte, want map[strin
 
 func TestColumnsHoldJSONOnlyIfNothingIsLost(t *testing.T) {
 	s := newSet(Format{})
-	s.Declare(map[string]string{
+	s.Declare(byName(map[string]string{
 		"at": "timestamp", "day": "date", "price": "decimal(9,2)", "id": "long", "code": "string", "o.a": "long",
-	})
+	}))
 	first := `{"at":1,"n":1,"x":0.5,"s":"a","b":true,"o":{"a":1,"k":1},"op":"c","after":{},"schema":{},"payload":{}}`
 	s = learned(t, s, nil, &record.Record{Value: []byte(first)})
 
@@ -157,7 +157,7 @@ func TestNestedCellsFillTheColumnsThatReplaceThem(t *testing.T) {
 		t.Errorf("searches see %s", got)
 	}
 
-	s.Declare(map[string]string{"user.m.k": "double"})
+	s.Declare(byName(map[string]string{"user.m.k": "double"}))
 	s = learned(t, s, r, &record.Record{Value: avro(r.add(t, schema.Avro, version("string")), "a", 0, 0)})
 	want, _, _ := s.Shredder().Split(t.Context(), r, old)
 	got, err := s.Shredder().SplitRow(t.Context(), r, cells, row)

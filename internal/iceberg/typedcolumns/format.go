@@ -15,13 +15,14 @@ import (
 // Format says which parts of a topic's records add columns. Columns that a table already has are filled and widened
 // regardless. In the zero Format, values add columns by their schemas if they have one, and else as plain JSON.
 type Format struct {
-	RawValues   bool // values add none
-	KeySchema   bool // keys are decoded with their registered schemas, or those in Connect's envelope
-	Debezium    bool // values are change events in any encoding, and their rows add the columns
-	Flattened   bool // values are the rows of change events in any encoding, and add columns
-	Leftovers   bool // the table may get the column MisfitsColumn
-	Defaults    bool // columns learn the defaults that schemas state
-	NestedTypes bool // a declared path gives its type to the nested field itself
+	RawValues    bool // values add none
+	KeySchema    bool // keys are decoded with their registered schemas, or those in Connect's envelope
+	Debezium     bool // values are change events in any encoding, and their rows add the columns
+	Flattened    bool // values are the rows of change events in any encoding, and add columns
+	Leftovers    bool // the table may get the column MisfitsColumn
+	Defaults     bool // columns learn the defaults that schemas state
+	NestedTypes  bool // a declared path gives its type to the nested field itself
+	DeclaredOnly bool // the table has exactly the declared columns, and other fields are ignored
 }
 
 // Format returns the format that the set learns by.
@@ -45,7 +46,7 @@ func (f Format) adds(source Source) (plain, decoded bool) {
 		return false, f.KeySchema
 	case Value:
 		values := !f.RawValues && !f.Debezium
-		return values, values
+		return values, values && !f.DeclaredOnly
 	}
 	return f.Debezium && source == Row, f.Debezium
 }

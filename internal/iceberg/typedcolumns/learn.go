@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
@@ -80,7 +81,7 @@ type adaptation struct {
 
 // adaptations lists the changes that make the columns of a source hold a sample. The caller holds s.mu.
 func (s *Set) adaptations(source Source, sample *autotype.Sample) (list []adaptation) {
-	if len(sample.Members()) == 0 {
+	if len(sample.Members()) == 0 || s.format.DeclaredOnly {
 		return nil
 	}
 
@@ -240,17 +241,28 @@ func (s *Set) Review(m *Misfits) bool {
 	return s.version > before
 }
 
-// withFieldNames returns declared types under the spellings that their fields' columns have.
-func (s *Set) withFieldNames(types map[string]string, source Source) map[string]string {
-	respelled := map[string]string{}
+// withFieldNames returns declarations under the spellings that their fields' columns have.
+func (s *Set) withFieldNames(declarations []topicconfig.Declaration, source Source) (respelled []topicconfig.Declaration) {
+	isDeclared := map[string]bool{}
+	for _, d := range declarations {
+		isDeclared[d.Field] = true
+	}
+
 	targets := s.objectTargets(source, func(string) bool { return true })
-	for name, typeName := range types {
-		isSimilar := func(c *Column) bool { return autotype.Fold(c.Field) == autotype.Fold(name) && types[c.Field] == "" }
-		i := slices.IndexFunc(targets, isSimilar)
-		if i >= 0 && s.target(field{source, name}) == nil {
-			name = targets[i].Field
+	targets = slices.DeleteFunc(targets, func(c *Column) bool { return isDeclared[c.Field] })
+	for _, d := range declarations {
+		i := slices.IndexFunc(targets, func(c *Column) bool { return autotype.Fold(c.Field) == autotype.Fold(d.Field) })
+		if i >= 0 && s.target(field{source, d.Field}) == nil {
+			d.Field = targets[i].Field
 		}
-		respelled[name] = max(respelled[name], typeName) // If two spellings collide, the map's order must not decide.
+
+		// If two spellings collide, their order must not decide.
+		twin := slices.IndexFunc(respelled, func(other topicconfig.Declaration) bool { return other.Field == d.Field })
+		if twin >= 0 {
+			respelled[twin].Type = max(respelled[twin].Type, d.Type)
+		} else {
+			respelled = append(respelled, d)
+		}
 	}
 	return respelled
 }

@@ -77,9 +77,9 @@ func TestASchemaThatMakesANestedFieldTextNamesIt(t *testing.T) {
 
 func TestMisfitsHaveTheirCauses(t *testing.T) {
 	s := NewEmptySet("", Limits{Columns: 4, NameBytes: 10})
-	s.Declare(map[string]string{"day": "date"})
+	s.Declare(byName(map[string]string{"day": "date"}))
 	fitLines(t, s, 0, `{"note":"x","km":1}`, `{"km":2}`)
-	s.Declare(map[string]string{"day": "date", "seats": "long"})
+	s.Declare(byName(map[string]string{"day": "date", "seats": "long"}))
 
 	for value, want := range map[string]map[Misfit]int64{
 		`{"day":"2026-01-02","note":"NA","km":null}`: nil,

@@ -2,6 +2,7 @@ package typedcolumns
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -88,6 +89,22 @@ func ownName(name string) string {
 		}
 		return r
 	}, name)
+}
+
+// CheckColumnName fails unless a declared field's column gets exactly the field's name, in a table whose fixed columns have
+// a prefix. Of two names that differ only in case, the second is changed too.
+func CheckColumnName(name, prefix string) error {
+	switch {
+	case name == "":
+		return errors.New("a column's name cannot be empty")
+	case ownName(name) != name:
+		return fmt.Errorf("the column name %q has a dot, a quote, a backslash or an unprintable character", name)
+	case Shadowed(name, prefix):
+		return fmt.Errorf("the column name %q is that of one of Kafka's columns", name)
+	case reserved(name, datafile.Names{Prefix: prefix}):
+		return fmt.Errorf("the column name %q is reserved in Iceberg tables", name)
+	}
+	return nil
 }
 
 // hasReservedPrefix reports whether the column is named like value_offset, because its field's own name was reserved.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/autotype"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
@@ -25,7 +26,7 @@ func (c Column) Declares(id int) (declares bool) {
 
 // declarationOf returns a top-level column that converts values as a declared nested field does.
 func declarationOf(f *datafile.Column) *Column {
-	c, _ := declaredColumn(f.DeclaredType) // It was checked when the field got it.
+	c, _ := declaredPrimitive(f.DeclaredType) // It was checked when the field got it.
 	return &c
 }
 
@@ -136,7 +137,7 @@ func (s *Set) declareNested(firstNewID int) {
 		c := s.list[position]
 		if c.path && s.findNested(c.key()).inEntries {
 			s.retire(c.key())
-		} else if c.Kind.Nested() {
+		} else if c.Kind.Nested() && !c.Declared() {
 			nested = append(nested, c)
 		}
 	}
@@ -180,7 +181,7 @@ func (s *Set) applyDeclarations(c *Column) (oldest int) {
 func setDeclaredType(f *datafile.Column, typeName string) bool {
 	typ := autotype.Undecided("")
 	if typeName != "" {
-		c, valid := declaredColumn(typeName)
+		c, valid := declaredPrimitive(typeName)
 		if !valid {
 			return false
 		}
@@ -204,16 +205,17 @@ func (s *Set) retire(f field) {
 	}
 }
 
-// Unapplied returns the declared names with dots whose types no nested field of the columns has, in order.
-func Unapplied(columns []Column, types map[string]string) (names []string) {
-	for _, name := range slices.Sorted(maps.Keys(types)) {
+// Unapplied returns the declared paths whose types no nested field of the columns has, sorted.
+func Unapplied(columns []Column, declarations []topicconfig.Declaration) (names []string) {
+	for _, d := range declarations {
 		applies := func(c Column) bool {
-			found := c.find(name).field
-			return found != nil && found.DeclaredType == types[name]
+			found := c.find(d.Field).field
+			return found != nil && found.DeclaredType == d.Type
 		}
-		if strings.Contains(name, ".") && !slices.ContainsFunc(Written(columns), applies) {
-			names = append(names, name)
+		if d.IsPath() && !slices.ContainsFunc(Written(columns), applies) {
+			names = append(names, d.Field)
 		}
 	}
+	slices.Sort(names)
 	return names
 }

@@ -154,7 +154,7 @@ func TestQueriesWaitForADeclaredField(t *testing.T) {
 func TestDeclarationsThatReachNoFieldAreListed(t *testing.T) {
 	m := newDeclaringTable(t, "a.element.n:long", "a.n:double", "a.element.typo:long", "t.element:long", "top:long")
 	m.add(`{"a":[{"n":1}],"t":"text"}`)
-	if got := strings.Join(Unapplied(m.set().Columns(), m.declared), " "); got != "a.element.n a.element.typo t.element" {
+	if got := strings.Join(Unapplied(m.set().Columns(), m.declarations()), " "); got != "a.element.n a.element.typo t.element" {
 		t.Errorf("the list is %s", got)
 	}
 }

@@ -231,7 +231,7 @@ func TestJSONSchemaBecomesColumns(t *testing.T) {
 
 func TestDeclaredPathsDecimalsAndDates(t *testing.T) {
 	s := newSet(Format{})
-	s.Declare(map[string]string{"user.id": "long", "p": "decimal(6,2)", "q": "decimal_bytes(6,2)", "user.d": "date"})
+	s.Declare(byName(map[string]string{"user.id": "long", "p": "decimal(6,2)", "q": "decimal_bytes(6,2)", "user.d": "date"}))
 	in := &record.Record{Value: []byte(`{"user":{"id":4,"d":"2026-01-02"},"p":1.5e1,"q":"/wA="}`)}
 	expect(t, learned(t, s, nil, in), nil, in,
 		"p decimal(6, 2), q decimal_bytes, user_d date, user_id long, user struct<id: long, d: date>",

@@ -25,7 +25,7 @@ type Shredder struct {
 	starts  [sources]fieldColumns             // their next is the member that began the previous object
 	unnamed fieldColumns                      // stands for a member whose name is not UTF-8, which is skipped
 	lastID  int                               // the highest id in the columns
-	types   []*decode.Type                    // by column: the type that reads its JSON; nil if member does
+	rules   []coercion                        // by column: how it reads JSON, unless it is Auto
 
 	set     *Set // learns from the records; nil if the columns are fixed
 	version int  // of the set when it had these columns
@@ -61,7 +61,7 @@ type writerType struct {
 func NewShredder(all []Column) *Shredder {
 	columns := Written(all)
 	s := &Shredder{
-		columns: columns, cells: make([]datafile.Cell, len(columns)), types: make([]*decode.Type, len(columns)),
+		columns: columns, cells: make([]datafile.Cell, len(columns)), rules: make([]coercion, len(columns)),
 	}
 	s.auto.plans = make([]*autotype.Plan, len(columns))
 	s.objects[Value] = map[string]*fieldColumns{}
@@ -73,6 +73,7 @@ func NewShredder(all []Column) *Shredder {
 	for i := range columns {
 		walkFields(&columns[i].Column, func(f *datafile.Column) { s.lastID = max(s.lastID, f.ID) })
 		s.reader.wants(columns[i].Source, columns[i].input != plainJSON)
+		s.rules[i] = columns[i].coercion()
 		if columns[i].input != schemaOnly || columns[i].Auto() {
 			s.index(i)
 		}

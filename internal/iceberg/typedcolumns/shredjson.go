@@ -61,8 +61,6 @@ func (s *Shredder) index(position int) {
 			f.paths = append(f.paths, position)
 		}
 	}
-
-	s.types[position] = c.coercion().typ
 }
 
 // putObject fills the cells of a JSON object. If a field is repeated, the last one wins, as in most JSON readers.
@@ -141,10 +139,7 @@ func (s *Shredder) putMembers(source Source, object []byte, adds bool, skipped m
 			}
 		}
 		if f == nil || len(f.all) == 0 {
-			if f != nil {
-				name = []byte(f.name)
-			}
-			s.auto.deferred = append(s.auto.deferred, rawMember{name, raw})
+			s.deferMember(f, name, raw)
 			continue
 		}
 		if held, fixed := s.putMember(f, name, raw, adds); !held {
@@ -206,14 +201,16 @@ func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held
 		return m.null(), m.holders == 0
 	}
 
+	var converts bool // in the target, which comes last
 	for _, i := range f.all {
 		switch {
 		case s.auto.plans[i] != nil:
 			s.putAuto(i, raw)
-		case s.types[i] != nil:
-			s.converter.arena.ReadJSON(s.types[i], raw, &s.cells[i])
+		case s.rules[i].typ != nil:
+			converts = s.putCoerced(i, raw)
 		default:
 			s.cells[i] = m.coerce(s.columns[i].kind)
+			converts = s.cells[i].Valid
 		}
 	}
 
@@ -223,7 +220,7 @@ func (s *Shredder) putMember(f *fieldColumns, name, raw []byte, adds bool) (held
 	case m.null():
 	case c.Undecided && m.holders != 0 && !m.missing():
 		return false, false
-	case !s.cells[f.target].Valid:
+	case !converts:
 		s.noteNull(c, raw)
 		return false, true
 	}
@@ -243,6 +240,5 @@ func (s *Shredder) putPaths(f *fieldColumns, raw []byte) (unfit int) {
 
 // putCoerced converts a JSON value, which may be missing, to a column's type. It returns false if that loses the value.
 func (s *Shredder) putCoerced(position int, raw []byte) bool {
-	rule := coercion{s.columns[position].kind, s.types[position]}
-	return rule.read(&s.converter.arena, raw, &s.cells[position])
+	return s.rules[position].read(&s.converter.arena, raw, &s.cells[position])
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 )
@@ -112,8 +113,26 @@ var localTimestamps = map[string]kind{
 	localTimestampName + "_us": kindTimestampMicros,
 }
 
-// declaredColumn returns a column of a type that a topic names, such as long or decimal(10,2).
+// typedKinds has the declared types that package decode reads JSON into, by name.
+var typedKinds = map[string]datafile.Kind{
+	"int": datafile.Int, "float": datafile.Float, "binary": datafile.Binary, "uuid": datafile.UUID, "date": datafile.Date,
+	"decimal": datafile.Decimal,
+}
+
+// declaredColumn returns a column of a type that a topic names, such as long or list<decimal(10,2)>.
 func declaredColumn(typeName string) (c Column, ok bool) {
+	if !strings.HasSuffix(typeName, ">") {
+		return declaredPrimitive(typeName)
+	}
+
+	t, err := topicconfig.ParseColumnType(typeName)
+	if err != nil {
+		return Column{}, false
+	}
+	return Column{Column: declaredFields(t), origin: declared, kind: kindTyped}, true
+}
+
+func declaredPrimitive(typeName string) (c Column, ok bool) {
 	name, arguments, _ := strings.Cut(typeName, "(")
 	c = Column{origin: declared}
 	for k := range kinds {
@@ -125,11 +144,8 @@ func declaredColumn(typeName string) (c Column, ok bool) {
 	if k, isLocal := localTimestamps[name]; isLocal {
 		c.Kind, c.kind = datafile.LocalTimestamp, k
 	}
-	switch name {
-	case "date":
-		c.Kind, c.kind = datafile.Date, kindTyped
-	case "decimal":
-		c.Kind, c.kind = datafile.Decimal, kindTyped
+	if k, isTyped := typedKinds[name]; isTyped {
+		c.Kind, c.kind = k, kindTyped
 	}
 
 	if c.Kind == datafile.Decimal {

@@ -89,7 +89,7 @@ func TestAColumnKeepsItsShapeWhenAUnionChanges(t *testing.T) {
 func TestDeclaredColumnsFollowARecordIntoAUnion(t *testing.T) {
 	sale := avroRecord(`{"name":"n","type":"string"},{"name":"card","type":` + cardAvro + `}`)
 	s, set := &subject{}, newSet(Format{})
-	set.Declare(map[string]string{"n": "decimal(3,1)", "card.issuer": "string"})
+	set.Declare(byName(map[string]string{"n": "decimal(3,1)", "card.issuer": "string"}))
 	set = s.commit(t, set, &record.Record{Value: avro(s.add(t, schema.Avro, sale), "1", "a")})
 
 	in := &record.Record{Value: avro(s.add(t, schema.Avro, `[`+voucherAvro+`,`+sale+`]`), 1, "2", "b")}

@@ -137,6 +137,9 @@ func (p *Provisioner) create(ctx context.Context, topic *metadata.Topic) error {
 	if err != nil {
 		return err
 	}
-	_, err = evolve.Follow(ctx, table, state, settings)
-	return err
+	state, err = evolve.Follow(ctx, table, state, settings)
+	if err != nil {
+		return err
+	}
+	return evolve.DeclareEmpty(ctx, table, state, settings)
 }

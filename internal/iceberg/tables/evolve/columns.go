@@ -55,6 +55,18 @@ func CommitColumns(
 	return changed, nil
 }
 
+// DeclareEmpty gives a table without rows its topic's declared columns, so that engines see them from the start.
+func DeclareEmpty(ctx context.Context, t *tables.Table, base *tables.State, topic TopicSettings) error {
+	declared := topic.Config.DeclaredColumns()
+	if len(declared) == 0 || base.Snapshot() != 0 {
+		return nil
+	}
+
+	set := base.ColumnsFor(topic.Limits, typedcolumns.Format(topic.Config.ColumnFormat()), declared)
+	_, err := CommitColumns(ctx, t, base, set)
+	return err
+}
+
 // withoutNeedlessBackfill lets the pending columns take over for which the table's rows have no values.
 func withoutNeedlessBackfill(
 	ctx context.Context, t *tables.Table, s *tables.State, set *typedcolumns.Set,

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -127,7 +128,7 @@ func TestFilesAreSplitByAnyColumnOnce(t *testing.T) {
 			t.Parallel()
 			tb, r := tabletest.NewTable(t), tabletest.ClusterRules("v")
 			if c.declared != "" {
-				r.Declared = map[string]string{"v": c.declared}
+				r.Declared = []topicconfig.Declaration{{Field: "v", Type: c.declared}}
 			}
 			appendFields(t, tb, 3000, c.value)
 			before := settle(t, tb, r)
@@ -397,7 +398,7 @@ func TestALongWideFileBecomesOneSpanForEachDay(t *testing.T) {
 	tabletest.RequireOK(t, err)
 	r := tabletest.ClusterRules("v")
 	r.Limits.Columns = 120
-	r.Declared = map[string]string{"v": "long"}
+	r.Declared = []topicconfig.Declaration{{Field: "v", Type: "long"}}
 	r.Cluster.RunBytes = 50
 	r.Options.PageBytes, r.Options.RowGroupBytes = 1<<20, 1<<24
 	files := settle(t, tb, r)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/iceberg/tables/clustering"
@@ -57,7 +58,7 @@ type Rules struct {
 	// Typed says that rows get typed columns, within Limits and with the Declared types by field.
 	Typed    bool
 	Limits   typedcolumns.Limits
-	Declared map[string]string
+	Declared []topicconfig.Declaration
 	Format   typedcolumns.Format
 	Cluster  ClusterRules
 	// Reviews lets the counts of a typed table change its types. Set it only if the table has all records of its topic.

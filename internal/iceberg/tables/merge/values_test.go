@@ -12,6 +12,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -108,7 +109,7 @@ func TestOnlyFilesBelowTheLogStartLoseTheValuesThatTheirColumnsHold(t *testing.T
 func TestANarrowerTypeLosesNoCell(t *testing.T) {
 	tb := withoutValues(t, `{"v":"7"}`, `{"v":"seven"}`)
 	r := dropRules()
-	r.Declared = map[string]string{"v": "long"}
+	r.Declared = []topicconfig.Declaration{{Field: "v", Type: "long"}}
 	settle(t, tb, r)
 	tabletest.ExpectColumn(t, tb, "v", "long 7 null")
 
@@ -158,7 +159,7 @@ func TestADamagedColumnOfRowsWithoutValuesIsReported(t *testing.T) {
 	tabletest.RequireOK(t, tb.Chain.Store.Put(t.Context(), location, bytes.NewReader(damaged)))
 
 	r := dropRules()
-	r.Declared = map[string]string{"v": "json"}
+	r.Declared = []topicconfig.Declaration{{Field: "v", Type: "json"}}
 	_, _, err = merge.Run(t.Context(), tb, tabletest.State(t, tb), 1, r)
 	if unreadable, ok := errors.AsType[*scan.UnreadableError](err); !ok || unreadable.Location != location {
 		t.Errorf("the backfill gives %v", err)
@@ -208,7 +209,7 @@ func (w *twin) change() {
 		raiseStarts(w.T, w.table, trim.PartitionStarts{Log: s.Ends[0] - w.random.Int64N(2), Table: s.TableStart(0) + 1})
 	case 3, 4:
 		typ := w.oneOf("long", "double", "string", "json", "boolean", "date", "decimal(9,1)", "timestamp")
-		w.rules.Declared = map[string]string{w.oneOf("a", "b", "o", "o.k"): typ}
+		w.rules.Declared = []topicconfig.Declaration{{Field: w.oneOf("a", "b", "o", "o.k"), Type: typ}}
 	case 5:
 		w.rules.Cluster.Column = w.oneOf("", "a", "d")
 	case 6:

@@ -48,6 +48,7 @@ func (h *httpService) runViews(ctx context.Context, p *parts, kafka *relay.Relay
 		CheckFormat: func() error { return p.store.Schema().Require(topicconfig.Views) },
 	})
 
+	h.metrics.Views.Watch(refresher)
 	h.sqlUsers.Go(func() { refresher.Run(ctx) })
 	return catalog
 }

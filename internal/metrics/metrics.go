@@ -78,6 +78,7 @@ type Metrics struct {
 	Live    *Live
 	Lookups *Lookups
 	SQL     *SQL
+	Views *Views
 
 	registry *registry
 	topics   *topicSeries
@@ -129,6 +130,7 @@ func New(o Options) *Metrics {
 		Live:    newLive(r),
 		Lookups: newLookups(r),
 		SQL:     newSQL(r),
+		Views: newViews(r),
 
 		registry: r,
 		topics:   topics,
@@ -160,7 +162,7 @@ func addSnapshots(r *registry, o Options) {
 // Handler serves the metrics in Prometheus's formats.
 func (m *Metrics) Handler() http.Handler { return m.handlerFor(m.registry) }
 
-// PublicHandler is Handler without the series that name a topic, a group or the location of a backup.
+// PublicHandler is Handler without the series that name a topic, a group, a view or the location of a backup.
 func (m *Metrics) PublicHandler() http.Handler {
 	return m.handlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := m.registry.Gather()
@@ -170,7 +172,7 @@ func (m *Metrics) PublicHandler() http.Handler {
 
 func hasNames(family *dto.MetricFamily) bool {
 	isName := func(label *dto.LabelPair) bool {
-		return slices.Contains([]string{"topic", "group", "location"}, label.GetName())
+		return slices.Contains([]string{"topic", "group", "view", "location"}, label.GetName())
 	}
 	return slices.ContainsFunc(family.GetMetric(), func(series *dto.Metric) bool {
 		return slices.ContainsFunc(series.GetLabel(), isName)

@@ -112,8 +112,12 @@ func (x *execution) isCopied(schema string) bool {
 // liveNamespace is that of the tables that a query names without one.
 func (s *Settings) liveNamespace() string { return s.Namespace + endpoint.LiveSuffix }
 
+func (x *execution) attach() error {
+	return x.session.attach(x.settings.Namespace, x.settings.liveNamespace(), x.job.Views.listStatements(x.settings))
+}
+
 func (x *execution) inTransaction() error {
-	if err := x.session.attach(x.settings.Namespace, x.settings.liveNamespace()); err != nil {
+	if err := x.attach(); err != nil {
 		return err
 	}
 	defer x.session.detach(x.settings.Namespace)

@@ -70,7 +70,7 @@ func (x *execution) planOnStandIns() error {
 	x.visit.flaws.SetPlan(plan)
 
 	x.session.detach(x.settings.Namespace)
-	return x.session.attach(x.settings.Namespace, x.settings.liveNamespace())
+	return x.attach()
 }
 
 // serializePlan ends the query's transaction, and begins another on the stand-ins of its tables. The plan may be nil.

@@ -141,14 +141,15 @@ func (s *session) shrink(g grant) bool {
 	return !hasSpilledRows && confine.Memory(s.process.Pid) <= limit
 }
 
-// attach begins a query. Its transaction loads each table once, however often the query is bound.
-func (s *session) attach(namespace, schema string) error {
+// attach begins a query, after some further statements. Its transaction loads each table once, however often the query is bound.
+func (s *session) attach(namespace, schema, statements string) error {
 	options := "TOKEN " + sqltext.Literal(s.relay.Token) + ", READ_ONLY"
-	return s.do("attach catalog", catalogrelay.Attach(s.relay.URL()+endpoint.ServedCatalog, namespace, schema, options)+"BEGIN;")
+	attach := catalogrelay.Attach(s.relay.URL()+endpoint.ServedCatalog, namespace, schema, options)
+	return s.do("attach catalog", attach+statements+"BEGIN;")
 }
 
 // detach makes DuckDB forget the tables and their credentials. If that fails, the session ends.
 func (s *session) detach(namespace string) {
 	_ = s.do("detach catalog", `ROLLBACK; USE "no tables".main; DETACH `+sqltext.CatalogAlias(namespace)+"; "+
-		backfill.DropStatement)
+		"DETACH DATABASE IF EXISTS "+listedDatabase+"; "+backfill.DropStatement)
 }

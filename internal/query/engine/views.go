@@ -1,9 +1,11 @@
 package engine
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
@@ -15,6 +17,14 @@ type Views struct {
 	// Tables are those that the definitions were written for, like Translation.Tables.
 	Tables   []*Table
 	Warnings []string // for the result
+	// Listed has all of the caller's views, if the query may read DuckDB's lists of tables.
+	Listed []ListedView
+}
+
+// ListedView is a view as information_schema shows it.
+type ListedView struct {
+	Name    string
+	Columns []result.Column
 }
 
 // Definition gives a query a name.
@@ -77,4 +87,30 @@ func (v Views) bytes() (bytes int) {
 		bytes += len(d.SQL)
 	}
 	return bytes
+}
+
+// listedDatabase is DuckDB's in-memory database with Views.Listed.
+const listedDatabase = `"stored views"`
+
+// listStatements returns one line that puts the listed views into DuckDB's catalog, and into the search path of SHOW TABLES. A
+// query reads the Definitions instead, so these have no rows to give.
+func (v Views) listStatements(s *Settings) string {
+	if len(v.Listed) == 0 {
+		return ""
+	}
+
+	schema := sqltext.Identifier(s.liveNamespace())
+	var sql strings.Builder
+	fmt.Fprintf(&sql, "ATTACH ':memory:' AS %s; CREATE SCHEMA %[1]s.%s; ", listedDatabase, schema)
+	for _, view := range v.Listed {
+		var columns []string
+		for _, c := range view.Columns {
+			columns = append(columns, "NULL::"+c.Type+" AS "+sqltext.Identifier(c.Name))
+		}
+		query := "SELECT " + strings.Join(columns, ", ") + " WHERE error('name a view without its catalog')"
+		fmt.Fprintf(&sql, "CREATE VIEW %s.%s.%s AS FROM query(%s); ", listedDatabase, schema, sqltext.Identifier(view.Name), sqltext.Data(query))
+	}
+
+	path := sqltext.CatalogAlias(s.Namespace) + "." + schema + "," + listedDatabase + "." + schema
+	return sql.String() + "SET search_path = " + sqltext.Literal(path) + "; "
 }

@@ -30,7 +30,7 @@ func (a *analysis) columnsOf(n plantree.Node) []value {
 	case "AGGREGATE_AND_GROUP_BY":
 		return a.aggregate(n)
 	case "WINDOW", "UNNEST":
-		a.Aggregates = a.Aggregates || (kind == "WINDOW" && !numbersOuterRows(n))
+		a.Aggregates = a.Aggregates || (kind == "WINDOW" && !n.NumbersRows())
 		input := a.input(n, 0)
 		return slices.Concat(input, a.expressions(n.List("expressions"), input))
 	case "COMPARISON_JOIN", "ASOF_JOIN", "DELIM_JOIN", "ANY_JOIN", "CROSS_PRODUCT", "POSITIONAL_JOIN":
@@ -71,13 +71,6 @@ func (a *analysis) input(n plantree.Node, i int) []value {
 		return nil
 	}
 	return a.operator(children[i])
-}
-
-// numbersOuterRows reports whether a window is the bare row_number() with which DuckDB joins a lateral subquery.
-func numbersOuterRows(n plantree.Node) bool {
-	return !slices.ContainsFunc(n.List("expressions"), func(e plantree.Node) bool {
-		return e.Text("type") != "WINDOW_ROW_NUMBER" || len(e.Items("partitions"))+len(e.Items("orders")) > 0
-	})
 }
 
 func (a *analysis) get(n plantree.Node) []value {

@@ -74,8 +74,13 @@ func (w *walk) operator(n plantree.Node) relation {
 }
 
 func (w *walk) inputs(n plantree.Node) (inputs []relation) {
-	for _, child := range n.List("children") {
-		inputs = append(inputs, w.operator(child))
+	for i, child := range n.List("children") {
+		// DuckDB numbers the outer rows to join a lateral subquery. A window in the query's text has a projection above it.
+		if i == 0 && n.Text("type") == "LOGICAL_DELIM_JOIN" && child.NumbersRows() && len(child.List("children")) == 1 {
+			inputs = append(inputs, w.operator(child.List("children")[0]).with(len(child.List("expressions"))))
+		} else {
+			inputs = append(inputs, w.operator(child))
+		}
 	}
 	return inputs
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 // Node is an object of a serialized plan. Its methods give zero values for members that it lacks. Its numbers are of the type
@@ -80,4 +81,11 @@ func (n Node) TypeID() string { return n.Child("return_type").Text("id") }
 func (n Node) ConstantText() (text string, ok bool) {
 	text, ok = n.Child("value")["value"].(string)
 	return text, ok && n.Class() == "BOUND_CONSTANT"
+}
+
+// NumbersRows reports whether an operator is a bare row_number(), such as the one with which DuckDB joins a lateral subquery.
+func (n Node) NumbersRows() bool {
+	return n.Text("type") == "LOGICAL_WINDOW" && !slices.ContainsFunc(n.List("expressions"), func(e Node) bool {
+		return e.Text("type") != "WINDOW_ROW_NUMBER" || len(e.Items("partitions"))+len(e.Items("orders")) > 0
+	})
 }

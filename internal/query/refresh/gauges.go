@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/metadata/views"
+	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
@@ -16,16 +17,8 @@ import (
 // maxGaugeRows bounds the series that one view adds to Prometheus for each of its gauges.
 const maxGaugeRows = 1000
 
-// Gauge is one value of a view with the option gauges. No two have the same view, column and labels.
-type Gauge struct {
-	View, Column string
-	// LabelNames are the view's key, or without one its columns that are no gauges. None is view or column.
-	LabelNames, LabelValues []string
-	Value                   float64
-}
-
-// Gauges returns those of the views that this broker refreshes. It does not block.
-func (r *Refresher) Gauges() (all []Gauge) {
+// Values implements metrics.ViewSource.
+func (r *Refresher) Values() (all []metrics.ViewValue) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range r.tasks {
@@ -86,7 +79,7 @@ func (t *task) updateGauges(ctx context.Context, j *job) error {
 }
 
 // readGauges reads a table that has the view's columns. It returns no gauges with an error.
-func (j *job) readGauges(ctx context.Context, table string, definitions engine.Views) (gauges []Gauge, _ error) {
+func (j *job) readGauges(ctx context.Context, table string, definitions engine.Views) (gauges []metrics.ViewValue, _ error) {
 	m := j.view.Materialization
 	if len(m.Gauges) == 0 {
 		return nil, nil
@@ -120,7 +113,9 @@ func (j *job) readGauges(ctx context.Context, table string, definitions engine.V
 
 		for i, cell := range row[len(labels):] {
 			if value, err := strconv.ParseFloat(string(cell), 64); err == nil { // NULL has no series.
-				gauges = append(gauges, Gauge{View: j.view.Name, Column: m.Gauges[i], LabelNames: labels, LabelValues: values, Value: value})
+				gauges = append(gauges, metrics.ViewValue{
+View: j.view.Name, Column: m.Gauges[i], LabelNames: labels, LabelValues: values, Value: value,
+})
 			}
 		}
 		return nil

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata/views"
+	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/security"
 )
 
@@ -75,25 +75,19 @@ func (t *task) report(ctx context.Context) error {
 	return t.Store.Report(ctx, views.Reports{Statuses: map[string]views.Status{t.name: t.currentStatus()}})
 }
 
-// Health is how a materialized view is doing, whichever broker refreshes it.
-type Health struct {
-	View string
-	// Age is the time since the view was last known to equal its query. HasAge is false if it never was.
-	Age                          time.Duration
-	HasAge, IsOverdue, IsFailing bool
-	Rows                         int64
-}
-
-// Health describes all materialized views, by the reports of the last few seconds. It does not block.
-func (r *Refresher) Health() (all []Health) {
+// Health implements metrics.ViewSource, with the reports of the last few seconds.
+func (r *Refresher) Health() (all []metrics.ViewHealth) {
 	set := r.Store.Last()
 	statuses := r.reports.Load().Statuses
 	now := r.now()
 	for _, name := range materializedIn(set) {
 		status := statuses[name]
-		h := Health{View: name, IsOverdue: status.IsOverdue(set[name].Materialization, now), IsFailing: status.Error != "", Rows: status.Rows}
+		h := metrics.ViewHealth{
+View: name, IsOverdue: status.IsOverdue(set[name].Materialization, now), IsFailing: status.Error != "", Rows: status.Rows,
+}
 		if !status.CurrentAt.IsZero() {
-			h.Age, h.HasAge = max(now.Sub(status.CurrentAt), 0), true
+			h.Age = max(now.Sub(status.CurrentAt), 0)
+h.HasAge = true
 		}
 		all = append(all, h)
 	}

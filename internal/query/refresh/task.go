@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/metadata/views"
+	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/query/engine"
 )
 
@@ -31,7 +32,7 @@ type task struct {
 	mark     string // of the last round; empty if it has failed, or if the view is volatile
 	failures int    // in a row
 	status   views.Status
-	gauges   []Gauge
+	gauges   []metrics.ViewValue
 }
 
 // round is one occasion to refresh a view.

@@ -11,17 +11,17 @@ const maxTypeDepth = 32
 
 // Type is the type of a column or of a part of it.
 type Type struct {
-	Name  string // such as BIGINT, LIST, MAP or STRUCT, without parameters
-	Field string // its name in a struct, if it has one
-	// Parameters are those of a type without parts, as in (10,2). They may be empty.
-	Parameters string
-	Children   []Type // a list's element, a map's key and value, or a struct's fields
+	Name     string // such as BIGINT, LIST, MAP or STRUCT, without parameters
+	Field    string // its name in a struct, if it has one
+	Digits   string // of a DECIMAL, as in (10,2)
+	Children []Type // a list's element, a map's key and value, or a struct's fields
 }
 
 var (
 	typeName   = regexp.MustCompile(`^("NULL"|\w+( WITH TIME ZONE)?)`)
 	fieldName  = regexp.MustCompile(`^(("[^"]*")+|\w+) `)
 	parameters = regexp.MustCompile(`^\(('[^']*'|[^'()])*\)`)
+	digits     = regexp.MustCompile(`^\(\d+,\d+\)`)
 	listSuffix = regexp.MustCompile(`^\[\d*\]`)
 )
 
@@ -68,8 +68,10 @@ func (p *typeParser) readType(depth int) Type {
 		p.failed = true
 	case t.Name == "STRUCT" || t.Name == "MAP" || t.Name == "UNION":
 		t.Children = p.readChildren(depth + 1)
+	case t.Name == "DECIMAL":
+		t.Digits = p.take(digits)
 	default:
-		t.Parameters = p.take(parameters)
+		p.take(parameters)
 	}
 
 	for p.take(listSuffix) != "" {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
@@ -38,14 +39,23 @@ func (c *Catalog) viewsOf(ctx context.Context, q engine.Query) (engine.Views, er
 	}
 
 	script := sqltext.Read(q.Text)
-	if !script.MentionsAny(func(name string) bool { return set[name] != nil }) {
-		return q.Views, nil
+	var found engine.Views
+	if script.MentionsAny(func(name string) bool { return set[name] != nil }) {
+		found, err = c.namedViews(ctx, q, set)
+		if err != nil {
+			return found, err
+		}
 	}
+	found.Listed, err = c.listedFor(ctx, script, set)
+	return found, err
+}
 
+func (c *Catalog) namedViews(ctx context.Context, q engine.Query, set views.Set) (engine.Views, error) {
 	names, err := c.liveNames(ctx, q)
 	if err != nil {
-		return q.Views, err
+		return engine.Views{}, err
 	}
+
 	r, err := c.Read(ctx, set, ToRun)
 	if err == nil {
 		err = r.Add(ctx, names...)

@@ -79,7 +79,7 @@ func (e encoder) scalar(t sqltype.Type, value string) (form, error) {
 	case "HUGEINT", "UHUGEINT", "BIGNUM":
 		return bare("decimal(38,0)", text+"::DECIMAL(38,0)::VARCHAR"), nil
 	case "DECIMAL":
-		return bare("decimal"+t.Parameters, t.ToText(value)), nil
+		return bare("decimal"+t.Digits, t.ToText(value)), nil
 	case "FLOAT", "DOUBLE":
 		const cure = "NaN or an infinity, which a table cannot hold: avoid it, as in x / nullif(y, 0)"
 		return bare(strings.ToLower(t.Name), e.checked(value, "isfinite("+value+")", text, cure)), nil

@@ -132,7 +132,7 @@ func routes() []route {
 			"Remove a subject's own level, with its other settings", returning(resetCompatibility), subject},
 		{"PUT", "/compatibility", "setGlobalCompatibility", "Set the level of the subjects that have none",
 			accepting(setGlobalCompatibility), nil},
-	}, keyRoutes(), eventRoutes(), sqlRoutes(), adminRoutes(list))
+	}, keyRoutes(), eventRoutes(), sqlRoutes(), viewRoutes(), adminRoutes(list))
 }
 
 func (c *Console) serveAPI(route route) http.HandlerFunc {

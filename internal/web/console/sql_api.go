@@ -68,7 +68,7 @@ func sqlRoutes() []route {
 	run.body = reflect.TypeFor[sqlRequest]()
 	return []route{
 		{"GET", "/sql", "getSQL", "Whether the caller can run queries, and their limits", returning(getSQL), nil},
-		{"POST", "/sql", "runSQL", "Run one read-only query on the tables; closing the connection stops it", run, nil},
+		{"POST", "/sql", "runSQL", "Run one query on the tables, or one statement about views; closing the connection stops it", run, nil},
 		{"GET", "/sql/queries", "listQueries", "The queries that wait or run on any broker: all for an administrator, or else the caller's",
 			returning(listQueries), nil},
 		{"DELETE", "/sql/queries/{id}", "stopQuery", "Stop one of those queries", returning(stopQuery), nil},

@@ -78,7 +78,7 @@ type Metrics struct {
 	Live    *Live
 	Lookups *Lookups
 	SQL     *SQL
-	Views *Views
+	Views   *Views
 
 	registry *registry
 	topics   *topicSeries
@@ -130,7 +130,7 @@ func New(o Options) *Metrics {
 		Live:    newLive(r),
 		Lookups: newLookups(r),
 		SQL:     newSQL(r),
-		Views: newViews(r),
+		Views:   newViews(r),
 
 		registry: r,
 		topics:   topics,

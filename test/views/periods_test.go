@@ -59,14 +59,18 @@ func (r traffic) send(records ...*kgo.Record) {
 	check(r.t, r.kafka.ProduceSync(r.t.Context(), records...).FirstErr())
 }
 
-func (r traffic) addEvents() { r.send(r.event("events"), r.event("events"), r.event("states"), r.event("states")) }
+func (r traffic) addEvents() {
+	r.send(r.event("events"), r.event("events"), r.event("states"), r.event("states"))
+}
 
 func (r traffic) renameShop() {
 	shop := r.IntN(3)
 	r.send(&kgo.Record{Topic: "shops", Key: fmt.Append(nil, shop), Value: fmt.Appendf(nil, `{"shop":%d,"name":"s%d"}`, shop, r.IntN(3))})
 }
 
-func (r traffic) deleteState() { r.send(&kgo.Record{Topic: "states", Key: fmt.Append(nil, r.IntN(40))}) }
+func (r traffic) deleteState() {
+	r.send(&kgo.Record{Topic: "states", Key: fmt.Append(nil, r.IntN(40))})
+}
 
 // deleteAndAdd leaves the table with about as many rows as before.
 func (r traffic) deleteAndAdd() {

@@ -38,11 +38,24 @@ type Error struct {
 	Exception    string           // the type of DuckDB's error, such as Binder, with which Message then begins
 	TooLarge     bool             // only a stream can deliver the result
 	Cause        error            // from one of the caller's own functions, or nil
+
+	isWithinView bool // Message names the innermost one
 }
 
 func (e *Error) Error() string { return e.Message }
 
 func (e *Error) Unwrap() error { return e.Cause }
+
+// Within returns the error of a view's definition for a query that uses the view, in whose text it has no place.
+func (e *Error) Within(view string) *Error {
+	worded := *e
+	worded.Position = nil
+	if !e.isWithinView {
+		worded.Message += "\n(in the view " + view + ")"
+		worded.isWithinView = true
+	}
+	return &worded
+}
 
 func failure(kind Kind, format string, args ...any) *Error {
 	return &Error{Kind: kind, Message: fmt.Sprintf(format, args...)}

@@ -201,8 +201,14 @@ func (x *execution) wordError(err error) error {
 
 	warnings = append(warnings, x.visit.flaws.Advice()...)
 	quoting := hints.Quotes(x.statement.script, thrown.Error(), x.settings.Namespace)
-	return &Error{
+	worded := &Error{
 		Kind: Invalid, Message: strings.Join(slices.Concat([]string{thrown.Error()}, quoting, warnings), "\n"),
 		Position: x.statement.positionOf(thrown), MissingTable: thrown.missingTable(), Exception: thrown.Type,
 	}
+
+	offset, hasPlace := thrown.offsetIn(x.statement.sql)
+	if view := x.job.Views.nameAt(offset, x.settings); hasPlace && view != "" {
+		return worded.Within(view)
+	}
+	return worded
 }

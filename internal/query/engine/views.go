@@ -47,13 +47,30 @@ func (v Views) edits(text string, start int, s *Settings) []sqltext.Edit {
 		return nil
 	}
 
-	clauses := make([]string, len(v.Definitions))
-	for i, d := range v.Definitions {
-		clauses[i] = d.clause(sqltext.Apply(d.SQL, v.unqualify(d.SQL, s)).Text)
-	}
-	before := sqltext.Edit{Start: start, End: start, Replacement: "WITH " + strings.Join(clauses, ", ") + " FROM ("}
+	before := sqltext.Edit{Start: start, End: start, Replacement: strings.Join(v.clauses(s), "") + " FROM ("}
 	after := sqltext.Edit{Start: sqltext.Read(text).End(), End: len(text), Replacement: ")"}
 	return append(v.unqualify(text, s), before, after)
+}
+
+// clauses returns the WITH clause, with a part for each definition.
+func (v Views) clauses(s *Settings) (parts []string) {
+	before := "WITH "
+	for _, d := range v.Definitions {
+		parts = append(parts, before+d.clause(sqltext.Apply(d.SQL, v.unqualify(d.SQL, s)).Text))
+		before = ", "
+	}
+	return parts
+}
+
+// nameAt returns the view whose definition has a byte of the SQL that DuckDB has got, or "" if that is in the query itself.
+func (v Views) nameAt(offset int, s *Settings) string {
+	for i, part := range v.clauses(s) {
+		offset -= len(part)
+		if offset < 0 {
+			return v.Definitions[i].Name
+		}
+	}
+	return ""
 }
 
 // clause lets DuckDB plan each use of the view by itself, so that a filter on it still skips files.

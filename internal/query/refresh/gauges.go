@@ -114,8 +114,8 @@ func (j *job) readGauges(ctx context.Context, table string, definitions engine.V
 		for i, cell := range row[len(labels):] {
 			if value, err := strconv.ParseFloat(string(cell), 64); err == nil { // NULL has no series.
 				gauges = append(gauges, metrics.ViewValue{
-View: j.view.Name, Column: m.Gauges[i], LabelNames: labels, LabelValues: values, Value: value,
-})
+					View: j.view.Name, Column: m.Gauges[i], LabelNames: labels, LabelValues: values, Value: value,
+				})
 			}
 		}
 		return nil

@@ -83,11 +83,11 @@ func (r *Refresher) Health() (all []metrics.ViewHealth) {
 	for _, name := range materializedIn(set) {
 		status := statuses[name]
 		h := metrics.ViewHealth{
-View: name, IsOverdue: status.IsOverdue(set[name].Materialization, now), IsFailing: status.Error != "", Rows: status.Rows,
-}
+			View: name, IsOverdue: status.IsOverdue(set[name].Materialization, now), IsFailing: status.Error != "", Rows: status.Rows,
+		}
 		if !status.CurrentAt.IsZero() {
 			h.Age = max(now.Sub(status.CurrentAt), 0)
-h.HasAge = true
+			h.HasAge = true
 		}
 		all = append(all, h)
 	}

@@ -142,11 +142,11 @@ func (c *change) describe(v *views.View) (_ []result.Column, uses []string, _ er
 
 	query := engine.Query{Text: "FROM " + sqltext.Identifier(ownQuery), Views: r.Views()}
 	columns, err := c.settings.Engine.Describe(c.ctx, query)
-	return columns, uses, within(v.Name, err)
+	return columns, uses, err
 }
 
 // ownQuery names the query of the view that is being changed. No view has such a name.
-const ownQuery = "changed view"
+const ownQuery = "that is being changed"
 
 // rename leaves it to Commit to refuse if other views still use the old name, since the transaction may give it to a new view.
 func (c *change) rename(was *views.View) error {

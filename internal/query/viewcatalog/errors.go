@@ -38,15 +38,11 @@ func asEngineError(err error) error {
 	return unavailable(err)
 }
 
-// within returns a view's error for a statement that has other text, in which its position would mean nothing.
+// within is engine.Error.Within for any error, or nil.
 func within(view string, err error) error {
 	failed, ok := errors.AsType[*engine.Error](asEngineError(err))
 	if !ok {
 		return nil
 	}
-
-	worded := *failed
-	worded.Message += "\n(in the view " + view + ")"
-	worded.Position = nil
-	return &worded
+	return failed.Within(view)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 	"github.com/korvet-io/korvet/internal/query/sqltype"
 )
@@ -156,7 +157,7 @@ func (e encoder) fields(fields []sqltype.Type, value string, depth int) (form, e
 		}
 
 		members = append(members, member{field.Field, f})
-		declared = append(declared, quoteName(field.Field)+":"+f.declared)
+		declared = append(declared, topicconfig.QuoteName(field.Field)+":"+f.declared)
 	}
 	return bare("struct<"+strings.Join(declared, ",")+">", unlessNull(value, object(members))), nil
 }

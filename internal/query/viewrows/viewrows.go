@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -43,7 +45,7 @@ func New(columns []result.Column, key []string) (*Layout, error) {
 	members := map[string]member{}
 	var all []member
 	for _, column := range columns {
-		if err := checkColumnName(column.Name, l.Prefix); err != nil {
+		if err := typedcolumns.CheckColumnName(column.Name, l.Prefix); err != nil {
 			return nil, fmt.Errorf("the column %q cannot be in a table: %w; give it another name with AS, or leave it out", column.Name, err)
 		}
 		f, err := encoder{column.Name}.form(sqltype.Parse(column.Type), sqltext.Identifier(column.Name), 0)
@@ -77,7 +79,7 @@ func New(columns []result.Column, key []string) (*Layout, error) {
 func (l *Layout) Declaration() string {
 	entries := make([]string, len(l.Columns))
 	for i, column := range l.Columns {
-		entries[i] = quoteName(column.Name) + ":" + column.Type
+		entries[i] = topicconfig.QuoteName(column.Name) + ":" + column.Type
 	}
 	return strings.Join(entries, ",")
 }

@@ -29,7 +29,7 @@ func (c *session) executeNamed(m *pgproto3.Execute) error {
 }
 
 func hasResult(cmd *command.Command) bool {
-	return cmd.Kind == command.Query || cmd.Kind == command.Fetch || cmd.Kind == command.Show
+	return slices.Contains([]command.Kind{command.Query, command.Fetch, command.Show, command.ShowViews}, cmd.Kind)
 }
 
 // execute runs a portal, or lets it go on. It sends at most maxRows rows unless that is 0, and before them their
@@ -48,13 +48,16 @@ func (c *session) execute(p *portal, maxRows int64, describes bool) error {
 		return c.executeQuery(p, maxRows, describes)
 	case command.Fetch:
 		return c.fetch(p, describes)
-	case command.Show:
+	case command.Show, command.ShowViews:
 		return c.show(p, describes)
 	case command.Copy:
 		return c.copyOut(p)
 	}
 
 	tag, err := c.runCommand(p)
+	if err == nil && p.endsScript { // As in PostgreSQL, a commit that fails takes the place of the last tag.
+		err = c.commitImplicitly()
+	}
 	if err == nil {
 		c.complete(tag)
 	}
@@ -112,8 +115,8 @@ func (c *session) findColumns(ctx context.Context, p *portal) (err error) {
 		p.columns, err = c.describeQuery(ctx, p)
 	case command.Declare: // It has no result, but parameters.
 		_, err = c.describeQuery(ctx, p)
-	case command.Show:
-		p.columns, _, err = c.settingRows(cmd.Name)
+	case command.Show, command.ShowViews:
+		p.columns, _, err = c.shownRows(ctx, cmd)
 	case command.Fetch:
 		var cursor *portal
 		cursor, err = c.findCursor(cmd.Name)
@@ -134,7 +137,9 @@ func (c *session) runCommand(p *portal) (tag string, err error) {
 	case command.Set, command.Reset:
 		err = c.set(cmd.Name, cmd.Values, cmd.IsLocal)
 	case command.SetTransaction:
-		err = c.setIsolation(cmd.Isolation)
+		err = c.setModes(cmd.Modes, cmd.IsLocal)
+	case command.ChangeViews:
+		err = c.changeViews(p)
 	case command.Declare:
 		err = c.declare(p)
 	case command.Close:
@@ -168,11 +173,15 @@ func (c *session) set(name string, values []string, isLocal bool) error {
 }
 
 func (c *session) show(p *portal, describes bool) error {
-	columns, rows, err := c.settingRows(p.statement.command.Name)
+	var rows [][][]byte
+	err := c.interruptible(func(ctx context.Context) (err error) {
+		p.columns, rows, err = c.shownRows(ctx, &p.statement.command)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	p.columns = columns
+
 	if err := c.recount(p); err != nil {
 		return err
 	}
@@ -191,6 +200,13 @@ func (c *session) show(p *portal, describes bool) error {
 	}
 	c.complete("SHOW")
 	return nil
+}
+
+func (c *session) shownRows(ctx context.Context, cmd *command.Command) (columns []column, rows [][][]byte, _ error) {
+	if cmd.Kind == command.ShowViews {
+		return c.viewRows(ctx)
+	}
+	return c.settingRows(cmd.Name)
 }
 
 // settingRows returns the result of SHOW, for all settings if the name is empty.

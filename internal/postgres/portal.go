@@ -17,6 +17,7 @@ type portal struct {
 	parameters                      [][]byte // nil is NULL
 	parameterFormats, resultFormats formats
 	isHeld                          bool // it outlasts its transaction
+	endsScript                      bool // it is the last statement of a message in the simple protocol
 	bytes                           int  // counted in the session's memory; 0 unless the portal is among the session's
 
 	state   portalState

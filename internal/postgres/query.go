@@ -17,10 +17,11 @@ import (
 )
 
 // compile returns a portal's query for the engine, and its columns. It gives the statement the types of its parameters.
-func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*engine.Translation, []column, error) {
+func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (engine.Query, []column, error) {
 	text := p.statement.command.Query
+	query := engine.Query{Text: text}
 	if err := c.memory.take(len(text) * lexedBytes); err != nil {
-		return nil, nil, err
+		return query, nil, err
 	}
 	defer c.memory.giveBack(len(text) * lexedBytes)
 
@@ -28,17 +29,17 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 	defer room.release()
 	if len(text) > smallQueryBytes {
 		if err := room.await(); err != nil {
-			return nil, nil, err
+			return query, nil, err
 		}
 	}
 
 	parsed, err := compile.Parse(text)
 	if err != nil {
-		return nil, nil, err
+		return query, nil, err
 	}
 	parameters, err := p.compilerParameters()
 	if err != nil {
-		return nil, nil, err
+		return query, nil, err
 	}
 
 	now := time.Now().Truncate(time.Microsecond)
@@ -47,18 +48,21 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 		Zone: c.settings.Zone(), IntervalStyle: c.settings.IntervalStyle(), TransactionStart: c.transaction.began, StatementStart: now,
 		AwaitRoom: room.await,
 	}
-	about := catalog.Session{Database: c.server.opt.Database, User: c.user, ProcessID: int32(c.key.ProcessID), Settings: c.settings}
+	about := catalog.Session{
+		Database: c.server.opt.Database, User: c.user, ProcessID: int32(c.key.ProcessID), Settings: c.settings, ReadViews: c.viewReaders(ctx),
+	}
 	relations := c.server.catalog.Read(ctx, about, env, catalog.Statement{Tree: parsed.Tree, Parameters: parameters, Use: use})
 	compiled, err := parsed.Compile(env, relations, parameters)
 	if err != nil {
-		return nil, nil, relations.Explain(err)
+		return query, nil, relations.Explain(err)
 	}
 
 	for i, t := range compiled.Parameters {
 		p.statement.parameterOIDs[i] = t.OID
 	}
 	columns, err := columnsOf(compiled.Columns)
-	return &engine.Translation{
+	query.Views = relations.Views()
+	query.Translation = &engine.Translation{
 		SQL: compiled.SQL, TimeZone: env.Zone.String(), Variables: env.Variables, Tables: relations.Tables,
 		Cell: func(i int, value string) string {
 			if len(columns) == 0 {
@@ -66,7 +70,8 @@ func (c *session) compile(ctx context.Context, p *portal, use catalog.Use) (*eng
 			}
 			return columns[i].typ.Cell(value)
 		},
-	}, columns, err
+	}
+	return query, columns, err
 }
 
 func (p *portal) compilerParameters() ([]compile.Parameter, error) {
@@ -122,8 +127,8 @@ func (c *session) start(ctx context.Context, p *portal) (err error) {
 	defer p.follow(ctx)()
 
 	for range maxCompilations {
-		query := engine.Query{Text: p.statement.command.Query}
-		query.Translation, p.columns, err = c.compile(ctx, p, catalog.ToRun)
+		var query engine.Query
+		query, p.columns, err = c.compile(ctx, p, catalog.ToRun)
 		if err == nil {
 			p.cursor, err = c.server.opt.Engine.Open(life, query)
 		} else {
@@ -150,8 +155,8 @@ func (p *portal) follow(ctx context.Context) (stop func() bool) {
 }
 
 // queryError words the engine's error as PostgreSQL would.
-func (c *session) queryError(p *portal, err error) error {
-	worded := *sqlstate.From(err)
+func (c *session) queryError(p *portal, err error) *sqlstate.Error {
+	worded := wordError(err)
 	if worded.Position > 0 {
 		worded.Position += p.statement.command.Preceding
 	}
@@ -159,5 +164,5 @@ func (c *session) queryError(p *portal, err error) error {
 	if worded.MissingTable != "" {
 		worded.Hint = c.server.opt.ExplainMissing(c.ctx, worded.MissingTable)
 	}
-	return &worded
+	return worded
 }

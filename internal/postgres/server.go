@@ -1,5 +1,5 @@
-// Package postgres serves read-only queries in PostgreSQL's protocol, on the engine of the query API. See
-// docs/adr/postgres-port.md.
+// Package postgres serves queries and the statements about views in PostgreSQL's protocol, on the engine of the query
+// API. See docs/adr/postgres-port.md.
 package postgres
 
 import (
@@ -41,7 +41,7 @@ type Options struct {
 	Database string // the only name that a client may ask for
 	Engine   *engine.Engine
 	Tables   catalog.Source
-	// Views returns the catalog of views. It is called only once IsReady is true.
+	// Views returns the catalog of views. It is called only once IsReady is true. Without it, the server has no views.
 	Views  func() *viewcatalog.Catalog
 	TLS    *tls.Config // nil: the port has no TLS. Otherwise clients must use it.
 	Logins *Logins     // nil: all clients are anonymous

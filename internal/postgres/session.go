@@ -142,6 +142,8 @@ func (c *session) handle(message pgproto3.FrontendMessage) error {
 	switch m := message.(type) {
 	case *pgproto3.Query:
 		return c.runScript(m.String)
+	case *pgproto3.Sync:
+		return c.commitImplicitly()
 	case *pgproto3.Parse:
 		return c.parse(m)
 	case *pgproto3.Bind:
@@ -192,6 +194,12 @@ func (c *session) becomeReady() {
 func (c *session) warn(warning *sqlstate.Error) {
 	if c.settings.ShowsWarnings() {
 		c.send((*pgproto3.NoticeResponse)(c.encodeReport(warning, "WARNING")))
+	}
+}
+
+func (c *session) notify(message string) {
+	if c.settings.ShowsNotices() {
+		c.send((*pgproto3.NoticeResponse)(c.encodeReport(sqlstate.New(sqlstate.Success, "%s", message), "NOTICE")))
 	}
 }
 

@@ -78,19 +78,19 @@ func (c *session) runScript(text string) error {
 	}
 	c.closePortal("")
 
-	for _, cmd := range commands {
+	for i, cmd := range commands {
 		if cmd.Parameters > 0 {
 			return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", cmd.Parameters)
 		}
 
-		p := &portal{statement: &statement{command: cmd}}
+		p := &portal{statement: &statement{command: cmd}, endsScript: i == len(commands)-1}
 		err := c.execute(p, 0, true)
 		p.stop()
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return c.commitImplicitly()
 }
 
 func (c *session) parse(m *pgproto3.Parse) error {

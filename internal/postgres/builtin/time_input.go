@@ -94,7 +94,7 @@ func (e *Env) readMoment(text string, t types.Type) (m moment, err error) {
 	word := strings.ToLower(strings.Trim(text, types.Spaces))
 	switch {
 	case word == "now":
-		return momentAt(e.TransactionStart.In(e.location())), nil
+		return momentAt(e.now().In(e.location())), nil
 	case word == "epoch" && !t.Is(types.Time), word == "allballs" && t.Is(types.Time):
 		return momentAt(time.Unix(0, 0).UTC()), nil
 	}
@@ -139,7 +139,7 @@ func momentAt(t time.Time) moment {
 func (e *Env) readDate(parts map[string]string) (_ time.Time, ok bool) {
 	if parts["year"] == "" {
 		days := map[string]int{"tomorrow": 1, "yesterday": -1}[strings.ToLower(parts["word"])]
-		return momentAt(e.TransactionStart.In(e.location())).date.AddDate(0, 0, days), true
+		return momentAt(e.now().In(e.location())).date.AddDate(0, 0, days), true
 	}
 
 	year := atoi(parts["year"])

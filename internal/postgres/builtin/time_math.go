@@ -64,8 +64,11 @@ func timeArithmetic() []Entry {
 }
 
 func timeMakers() []Entry {
-	transactionStart := func(c *Call) (string, error) { return timestamptzAt(c.TransactionStart), nil }
-	statementStart := func(c *Call) (string, error) { return timestamptzAt(c.StatementStart), nil }
+	transactionStart := func(c *Call) (string, error) { return timestamptzAt(c.now()), nil }
+	statementStart := func(c *Call) (string, error) {
+		c.IsVolatile = true
+		return timestamptzAt(c.StatementStart), nil
+	}
 	return []Entry{
 		{"now() timestamptz", transactionStart},
 		{"transaction_timestamp() timestamptz", transactionStart},

@@ -58,6 +58,8 @@ type Env struct {
 	IntervalStyle string
 
 	TransactionStart, StatementStart time.Time
+	// IsVolatile is set once the SQL has one of those times, or something about the session or the catalog, as a constant.
+	IsVolatile bool
 
 	// Extension adds the functions and types that read the catalog. It may be nil.
 	Extension Extension
@@ -69,6 +71,8 @@ type Env struct {
 	// Variables has the texts that Variable has been given, for engine.Translation.
 	Variables map[string]string
 	names     map[string]string // of the variables, by their texts
+	// InlinesVariables makes those texts a part of the SQL instead.
+	InlinesVariables bool
 
 	spans map[span]span // the first constant interval of each length, by that length
 }
@@ -79,6 +83,12 @@ type Extension interface {
 	Functions(name string) []*Function
 	// Cast converts to or from a type such as regclass, in which case it reports true. The cast is known to be allowed.
 	Cast(env *Env, v Value, to types.Type) (_ Value, isHandled bool, _ error)
+}
+
+// now returns the start of the transaction, for SQL that depends on it.
+func (e *Env) now() time.Time {
+	e.IsVolatile = true
+	return e.TransactionStart
 }
 
 // Has reports whether a function of a name and a kind exists.
@@ -95,6 +105,10 @@ func (e *Env) overloads(name string) []*Function {
 
 // Variable returns the SQL for a text that travels beside the query, and so does not count toward its size.
 func (e *Env) Variable(text string) string {
+	if e.InlinesVariables {
+		return sqltext.Data(text)
+	}
+
 	if e.Variables == nil {
 		e.Variables = map[string]string{}
 		e.names = map[string]string{}

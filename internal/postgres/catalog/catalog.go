@@ -1,7 +1,8 @@
-// Package catalog finds the relations that a query names: the topics' tables, and PostgreSQL's system catalogs.
+// Package catalog finds the relations that a query names: the topics' tables, the views, and PostgreSQL's system catalogs.
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/settings"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 )
 
 // Source knows the tables that the caller in a context may read. It is safe for concurrent use.
@@ -38,6 +40,8 @@ type Session struct {
 	Database, User string
 	ProcessID      int32
 	Settings       settings.Settings
+	// ReadViews returns a reader of the views that the session sees, or nil if there are none.
+	ReadViews func(viewcatalog.Use) (*viewcatalog.Reader, error)
 }
 
 // Statement is what the catalog is read for.
@@ -52,8 +56,9 @@ type Use int
 
 // The uses.
 const (
-	ToRun      Use = iota + 1
-	ToDescribe     // The system relations need no rows.
+	ToRun       Use = iota + 1
+	ToDescribe      // The system relations need no rows.
+	ToTranslate     // It is a view, for DuckDB's dialect. There is no Tree.
 )
 
 // Reading is the catalog as one statement sees it. It implements compile.Catalog and builtin.Extension.
@@ -65,11 +70,15 @@ type Reading struct {
 	statement Statement
 
 	// Each of these asks the source at most once.
-	tables  func() ([]table, error)
-	columns func() ([]column, error)
+	tables    func() ([]table, error)
+	columns   func() ([]column, error)
+	needViews func() error
+	// reader is nil before needViews, and if there are no views.
+	reader *viewcatalog.Reader
 	// These keep what a statement may need many times.
 	listed      map[*systemRelation]listing
-	directories map[uint32]*directory // by the OID of their type
+	directories map[uint32]*directory        // by the OID of their type
+	embeddings  map[string]*compile.Relation // by the names of their views
 
 	// Tables are those of topics that the statement reads, for engine.Translation.
 	Tables []*engine.Table
@@ -79,10 +88,11 @@ type Reading struct {
 func (c *Catalog) Read(ctx context.Context, session Session, env *builtin.Env, statement Statement) *Reading {
 	r := &Reading{
 		Catalog: c, ctx: ctx, session: session, env: env, statement: statement,
-		listed: map[*systemRelation]listing{}, directories: map[uint32]*directory{},
+		listed: map[*systemRelation]listing{}, directories: map[uint32]*directory{}, embeddings: map[string]*compile.Relation{},
 	}
 	r.tables = sync.OnceValues(r.listTables)
 	r.columns = sync.OnceValues(r.listColumns)
+	r.needViews = sync.OnceValue(r.openViews)
 	env.Extension = r
 	return r
 }
@@ -98,11 +108,9 @@ func (r *Reading) Relation(database, schema, name string) (*compile.Relation, er
 	}
 
 	// The schemas also have their names in korvet's own SQL.
-	switch schema {
-	case "":
-		return r.topicTable(r.session.Settings.Schema(), name)
+	switch cmp.Or(schema, r.session.Settings.Schema()) {
 	case settings.LiveSchema, r.session.Database + endpoint.LiveSuffix:
-		return r.topicTable(settings.LiveSchema, name)
+		return r.liveRelation(name)
 	case settings.CopiedSchema, r.session.Database:
 		return r.topicTable(settings.CopiedSchema, name)
 	case systemSchema, standardSchema:

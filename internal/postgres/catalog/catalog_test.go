@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/compile"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 )
 
 // source gives each of its tables one column, and cannot read the table broken.
@@ -39,6 +40,8 @@ func (s *source) loadTable(_ context.Context, name string, isLive bool) (*engine
 	return &engine.Table{Columns: []iceberg.NestedField{{ID: 1, Name: "id", Type: iceberg.PrimitiveTypes.Int64}}}, nil
 }
 
+func noViews(viewcatalog.Use) (*viewcatalog.Reader, error) { return nil, nil }
+
 // compile returns the texts that travel beside a query.
 func (s *source) compile(t *testing.T, query string, use Use, texts ...string) (variables string, _ error) {
 	parsed, err := compile.Parse(query)
@@ -51,7 +54,7 @@ func (s *source) compile(t *testing.T, query string, use Use, texts ...string) (
 	}
 
 	env := &builtin.Env{}
-	reading := New(Source{s.tableNames, s.loadTable}).Read(t.Context(), Session{}, env, Statement{parsed.Tree, parameters, use})
+	reading := New(Source{s.tableNames, s.loadTable}).Read(t.Context(), Session{ReadViews: noViews}, env, Statement{parsed.Tree, parameters, use})
 	_, err = parsed.Compile(env, reading, parameters)
 	return fmt.Sprint(env.Variables), err
 }

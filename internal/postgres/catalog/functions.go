@@ -24,6 +24,7 @@ func (*Reading) Functions(name string) []*builtin.Function { return functions()[
 func entry(signature string, emit func(*Reading, *builtin.Call) (string, error)) builtin.Entry {
 	return builtin.Entry{Signature: signature, Emit: func(c *builtin.Call) (string, error) {
 		r, _ := c.Extension.(*Reading) // Only a Reading offers these functions.
+		c.IsVolatile = true
 		return emit(r, c)
 	}}
 }

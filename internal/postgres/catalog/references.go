@@ -58,6 +58,7 @@ func (r *Reading) directoryOf(t types.Type) (_ *directory, err error) {
 		return known, nil
 	}
 
+	r.env.IsVolatile = true
 	var d *directory
 	switch {
 	case t.Is(types.RegClass):

@@ -68,6 +68,7 @@ type listing struct {
 // systemTable returns a table whose one column has each row's list of cells. A value is computed from that where the
 // query reads it, so the SQL stays short although the relation is wide.
 func (r *Reading) systemTable(system *systemRelation) (*compile.Relation, error) {
+	r.env.IsVolatile = true
 	rows, err := r.list(system)
 	if err != nil {
 		return nil, err

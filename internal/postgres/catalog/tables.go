@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/settings"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
@@ -38,6 +39,9 @@ const (
 
 var errTooManyColumns = sqlstate.New(sqlstate.ProgramLimitExceeded, "there are too many tables to list all their columns").
 	WithHint("Name the tables, as in WHERE table_name = 'trips'.")
+
+// errColumnsInView keeps the listing of a view's columns from depending on itself.
+var errColumnsInView = builtin.Unsupported("a view that reads the columns of tables from the system catalogs")
 
 type schema struct {
 	oid  uint32
@@ -93,6 +97,10 @@ func numberTables(names []string) (tables []table) {
 
 // listColumns returns those of the tables that the statement may show.
 func (r *Reading) listColumns() ([]column, error) {
+	if r.statement.Use == ToTranslate {
+		return nil, errColumnsInView
+	}
+
 	all, err := r.tables()
 	if err != nil {
 		return nil, err

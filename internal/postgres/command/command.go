@@ -1,5 +1,5 @@
-// Package command reads PostgreSQL's statements as far as the server needs: it parses those about the session, and tells
-// queries from writes.
+// Package command reads PostgreSQL's statements as far as the server needs: it parses those about the session and about
+// views, and tells queries from writes.
 package command
 
 import (
@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/postgres/copyout"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
+	"github.com/korvet-io/korvet/internal/query/viewsql"
 )
 
 // Kind says what a command does.
@@ -35,6 +36,8 @@ const (
 	Fetch
 	Close
 	Copy
+	ChangeViews
+	ShowViews
 	// Nothing has nothing to do here, as with DISCARD TEMP.
 	Nothing
 	// Refused fails when it runs. Earlier statements of the same text still run, as in PostgreSQL.
@@ -49,20 +52,27 @@ type Command struct {
 	Name string
 
 	Query      string // of Query, Declare and Copy
-	Preceding  int    // the characters before Query in the client's text
+	Preceding  int    // the characters before Query, or that of View, in the client's text
 	Parameters int    // the highest $n
 	// IsQueryMadeUp is set if Query is not in the client's text, as for the COPY of a table.
 	IsQueryMadeUp bool
 
-	Values    []string // of Set; none means the default
-	IsLocal   bool     // Set lasts until the transaction ends
-	Isolation string   // of Begin and SetTransaction, in lower case; may be empty
-	Chains    bool     // Commit or Rollback begins the next transaction
-	IsHeld    bool     // the cursor of Declare outlasts its transaction
-	Rows      int64    // of Fetch; 0 is all
-	Copy      *copyout.Options
+	Values  []string // of Set; none means the default
+	IsLocal bool     // Set or SetTransaction lasts until the transaction ends
+	Modes   Modes    // of Begin and SetTransaction
+	Chains  bool     // Commit or Rollback begins the next transaction
+	IsHeld  bool     // the cursor of Declare outlasts its transaction
+	Rows    int64    // of Fetch; 0 is all
+	Copy    *copyout.Options
+	View    *viewsql.Statement // of ChangeViews
 
 	Refusal *sqlstate.Error
+}
+
+// Modes are those of a transaction. Each is empty if the statement does not give it.
+type Modes struct {
+	Isolation string // in lower case
+	ReadOnly  string // on or off
 }
 
 // Bytes returns about how much memory the command's texts take. They share none with the text that was parsed.
@@ -74,6 +84,9 @@ func (c *Command) Bytes() int {
 	}
 	if c.Copy != nil {
 		bytes += c.Copy.Bytes()
+	}
+	if c.View != nil {
+		bytes += viewBytes(c.View)
 	}
 	return bytes
 }
@@ -122,8 +135,7 @@ func (p *parser) parse() Command {
 }
 
 const (
-	writeWords = "insert update delete merge truncate create alter drop grant revoke comment security " +
-		"vacuum analyze analyse reindex cluster refresh import reassign"
+	writeWords       = "insert update delete merge truncate security vacuum analyze analyse reindex cluster import reassign"
 	unsupportedWords = "call checkpoint do execute listen load lock move notify prepare"
 )
 
@@ -132,6 +144,10 @@ func (p *parser) command() Command {
 	switch {
 	case first.Is(writeWords):
 		return p.refuseWrite(first.Text)
+	case first.Is(definitionWords):
+		return p.definition()
+	case first.Is("grant revoke"):
+		return p.refuseGrant(first)
 	case first.Is("copy"):
 		return p.copyCommand()
 	case first.Is(unsupportedWords):
@@ -226,18 +242,25 @@ func writeAt(all sqltext.Lexemes, i int) string {
 
 // ErrReadOnly returns the error for a write.
 func ErrReadOnly(statement string) *sqlstate.Error {
-	return sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", strings.ToUpper(statement)).
-		WithHint("This port only reads. Write records with a Kafka client, or over HTTP.")
+	return sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s: korvet's tables are read-only", strings.ToUpper(statement)).
+		WithHint("This port changes only views. Write records with a Kafka client, or over HTTP.")
 }
 
-func (p *parser) refuseWrite(statement string) Command {
-	p.rest = nil
-	return Command{Kind: Refused, Refusal: ErrReadOnly(statement)}
+func (p *parser) refuseWrite(statement string) Command { return p.refusal(ErrReadOnly(statement)) }
+
+func (p *parser) refuse(feature string) Command { return p.refusal(errUnsupported(feature)) }
+
+func (p *parser) refuseWith(feature, hint string) Command {
+	return p.refusal(errUnsupported(feature).WithHint(hint))
 }
 
-func (p *parser) refuse(feature string) Command {
+func errUnsupported(feature string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "korvet does not support %s", feature)
+}
+
+func (p *parser) refusal(err *sqlstate.Error) Command {
 	p.rest = nil
-	return Command{Kind: Refused, Refusal: sqlstate.New(sqlstate.FeatureNotSupported, "korvet does not support %s", feature)}
+	return Command{Kind: Refused, Refusal: err}
 }
 
 // place returns the characters before a byte of the statement.

@@ -15,10 +15,10 @@ func (p *parser) transactionCommand() Command {
 		p.skip("savepoint")
 		return Command{Kind: Release, Tag: "RELEASE", Name: p.name()}
 	case p.skip("start", "transaction"):
-		return Command{Kind: Begin, Tag: "START TRANSACTION", Isolation: p.transactionModes()}
+		return Command{Kind: Begin, Tag: "START TRANSACTION", Modes: p.transactionModes()}
 	case p.skip("begin"):
 		p.skip("work transaction")
-		return Command{Kind: Begin, Tag: "BEGIN", Isolation: p.transactionModes()}
+		return Command{Kind: Begin, Tag: "BEGIN", Modes: p.transactionModes()}
 	}
 
 	c := Command{Kind: Commit, Tag: "COMMIT"}
@@ -37,20 +37,23 @@ func (p *parser) transactionCommand() Command {
 	return c
 }
 
-// transactionModes returns the isolation level. READ WRITE is accepted, since pools ask for it before they only read.
-func (p *parser) transactionModes() (isolation string) {
+func (p *parser) transactionModes() (modes Modes) {
 	for {
 		p.skip(",")
 		switch {
 		case p.skip("isolation", "level", "serializable"):
-			isolation = "serializable"
+			modes.Isolation = "serializable"
 		case p.skip("isolation", "level", "repeatable", "read"):
-			isolation = "repeatable read"
+			modes.Isolation = "repeatable read"
 		case p.skip("isolation", "level", "read", "committed uncommitted"):
-			isolation = "read committed"
-		case p.skip("read", "only write"), p.skip("deferrable"), p.skip("not", "deferrable"):
+			modes.Isolation = "read committed"
+		case p.skip("read", "only"):
+			modes.ReadOnly = "on"
+		case p.skip("read", "write"):
+			modes.ReadOnly = "off"
+		case p.skip("deferrable"), p.skip("not", "deferrable"):
 		default:
-			return isolation
+			return modes
 		}
 	}
 }
@@ -61,6 +64,8 @@ func (p *parser) sessionCommand() Command {
 		return p.set()
 	case p.skip("reset"):
 		return Command{Kind: Reset, Tag: "RESET", Name: p.settingOrAll()}
+	case p.skip("show", "views"):
+		return Command{Kind: ShowViews, Tag: "SHOW"}
 	case p.skip("show"):
 		return Command{Kind: Show, Tag: "SHOW", Name: p.settingOrAll()}
 	case p.skip("discard", "all"):
@@ -82,8 +87,8 @@ func (p *parser) sessionCommand() Command {
 }
 
 func (p *parser) set() Command {
-	if p.skip("transaction") || p.skip("session", "characteristics", "as", "transaction") {
-		return Command{Kind: SetTransaction, Tag: "SET", Isolation: p.transactionModes()}
+	if isLocal := p.skip("transaction"); isLocal || p.skip("session", "characteristics", "as", "transaction") {
+		return Command{Kind: SetTransaction, Tag: "SET", IsLocal: isLocal, Modes: p.transactionModes()}
 	}
 
 	c := Command{Kind: Set, Tag: "SET", IsLocal: p.skip("local")}

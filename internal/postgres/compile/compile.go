@@ -30,7 +30,7 @@ type Catalog interface {
 	Relation(database, schema, name string) (*Relation, error)
 }
 
-// Relation is a table, or a view if it has a Definition.
+// Relation is a table, or a view if it has a View.
 type Relation struct {
 	Schema, Name string
 
@@ -39,7 +39,7 @@ type Relation struct {
 	// RowKey returns SQL that tells the rows apart and sorts them, given the table's alias. It may be nil.
 	RowKey func(alias string) string
 
-	Definition string // a query for PostgreSQL
+	View *View
 }
 
 // RelationColumn is a column of a table.
@@ -117,6 +117,9 @@ type compiler struct {
 
 	aliases int // the number of those that have been given out
 	depth   int
+
+	views     []string // the names of those that are being compiled, the outermost first
+	viewBytes int      // see spendOnView
 }
 
 // maxDepth bounds the nesting of expressions and queries.

@@ -134,11 +134,12 @@ func (c *compiler) table(p place, node *ast.RangeVar) (*fromItem, error) {
 		return nil, err
 	}
 	table := &source{schema: relation.Schema, name: node.Relname}
-	if relation.Definition != "" {
-		q, err := c.view(relation)
+	if relation.View != nil {
+		q, err := c.view(relation.View)
 		if err != nil {
 			return nil, err
 		}
+		p.scope.level.arrival.note(q, false)
 		return c.derivedTable(p, q, table, node.Alias)
 	}
 
@@ -193,18 +194,6 @@ func (c *compiler) sample(p place, node *ast.RangeTableSample) (*fromItem, error
 		return fmt.Sprintf("(SELECT * FROM %s WHERE 100 * random() < %s) AS %s", whole(), builtin.Expand(checked, percent.SQL), alias)
 	}
 	return item, nil
-}
-
-func (c *compiler) view(relation *Relation) (*query, error) {
-	definition, err := Parse(relation.Definition)
-	if err != nil {
-		return nil, err
-	}
-
-	text := c.text
-	c.text = ""
-	defer func() { c.text = text }()
-	return c.subquery(nil, definition.Tree)
 }
 
 func (c *compiler) derivedTable(p place, q *query, named *source, given *ast.Alias) (*fromItem, error) {

@@ -44,6 +44,10 @@ func (s Settings) valueOf(known *setting) string {
 			return value
 		}
 	}
+
+	if name == readOnly {
+		return s.value(defaultReadOnly)
+	}
 	return known.value
 }
 
@@ -90,7 +94,7 @@ func (s Settings) Set(name string, values []string, isLocal bool) (_ Settings, w
 	}
 
 	name = strings.ToLower(name)
-	if isLocal {
+	if isLocal || name == readOnly {
 		s.local = with(s.local, name, value)
 		return s, warning, nil
 	}
@@ -153,6 +157,14 @@ func (s Settings) StatementTimeout() time.Duration {
 func (s Settings) ShowsWarnings() bool {
 	return !strings.EqualFold(s.value("client_min_messages"), "error")
 }
+
+// ShowsNotices reports whether the client wants notices.
+func (s Settings) ShowsNotices() bool {
+	return s.ShowsWarnings() && !strings.EqualFold(s.value("client_min_messages"), "warning")
+}
+
+// IsReadOnly reports whether the transaction must not change views.
+func (s Settings) IsReadOnly() bool { return s.value(readOnly) == "on" }
 
 func find(name string) (*setting, *sqlstate.Error) {
 	i := slices.IndexFunc(table, func(s setting) bool { return strings.EqualFold(s.name, name) })

@@ -26,6 +26,12 @@ type noEffect string
 
 func (n noEffect) Error() string { return string(n) }
 
+// readOnly lasts for one transaction, and otherwise has the value of defaultReadOnly.
+const (
+	readOnly        = "transaction_read_only"
+	defaultReadOnly = "default_transaction_read_only"
+)
+
 // table has the settings that drivers and tools use. A value whose effect korvet lacks is refused.
 var table = []setting{
 	{"application_name", "", true, anything},
@@ -35,8 +41,7 @@ var table = []setting{
 	{"DateStyle", "ISO, MDY", true, only("ISO, MDY", "iso", "iso,mdy", "iso, ymd", "iso, dmy")},
 	{"default_table_access_method", "iceberg", false, nil},
 	{"default_transaction_isolation", "read committed", false, isolation},
-	// This is off, because clients that look for a primary would otherwise refuse the server.
-	{"default_transaction_read_only", "off", true, anything},
+	{defaultReadOnly, "off", true, boolean},
 	{"extra_float_digits", "1", false, floatDigits},
 	{"idle_in_transaction_session_timeout", "0", false, duration}, // An idle transaction holds nothing.
 	{"in_hot_standby", "off", true, nil},
@@ -58,7 +63,7 @@ var table = []setting{
 	{"statement_timeout", "0", false, duration},
 	{"TimeZone", "UTC", true, timeZone},
 	{"transaction_isolation", "read committed", false, isolation},
-	{"transaction_read_only", "on", false, func(string) (string, error) { return "on", nil }},
+	{readOnly, "off", false, boolean},
 }
 
 func (s *setting) read(text, current string) (value string, warning, _ *sqlstate.Error) {
@@ -83,6 +88,16 @@ func (s *setting) read(text, current string) (value string, warning, _ *sqlstate
 }
 
 func anything(value string) (string, error) { return value, nil }
+
+func boolean(value string) (string, error) {
+	switch strings.ToLower(value) {
+	case "on", "true", "t", "yes", "y", "1":
+		return "on", nil
+	case "off", "false", "f", "no", "n", "0":
+		return "off", nil
+	}
+	return "", errors.New("must be on or off")
+}
 
 // only accepts one value, and others that have the same effect here.
 func only(value string, others ...string) func(string) (string, error) {

@@ -12,16 +12,35 @@ import (
 
 // From returns any error as an *Error.
 func From(err error) *Error {
-	if known, ok := errors.AsType[*Error](err); ok {
+	failed, isEngines := errors.AsType[*engine.Error](err)
+	known, isKnown := errors.AsType[*Error](err)
+	switch {
+	case isEngines && (!isKnown || failed.Kind == engine.Invalid):
+		return namingViews(*failed)
+	case isKnown:
 		return known
-	}
-	if failed, ok := errors.AsType[*engine.Error](err); ok {
-		return fromEngine(failed)
 	}
 	return New(SystemError, "%s", redact.Text(err.Error()))
 }
 
+// viewLine matches the lines by which the engine's errors say which views they come from.
+var viewLine = regexp.MustCompile(`\n\(in the view [\w ]+\)`)
+
+// namingViews moves those lines to the message's end, since dashboards show no hint.
+func namingViews(failed engine.Error) *Error {
+	lines := viewLine.FindAllString(failed.Message, -1)
+	failed.Message = viewLine.ReplaceAllString(failed.Message, "")
+
+	e := fromEngine(&failed)
+	e.Message += strings.ReplaceAll(strings.Join(lines, ""), "\n", " ")
+	return e
+}
+
 func fromEngine(failed *engine.Error) *Error {
+	if compiled, ok := errors.AsType[*Error](failed.Cause); ok { // The compiler has refused a view.
+		message, hint, _ := strings.Cut(failed.Message, "\n")
+		return &Error{Code: compiled.Code, Message: message, Hint: hint, MissingTable: compiled.MissingTable}
+	}
 	if e := fromRaised(failed.Message); e != nil {
 		return e
 	}

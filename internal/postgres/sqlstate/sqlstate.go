@@ -14,6 +14,7 @@ type Code string
 
 // The codes, with the names of PostgreSQL's manual, appendix A.
 const (
+	Success                   Code = "00000"
 	Warning                   Code = "01000"
 	ProtocolViolation         Code = "08P01"
 	FeatureNotSupported       Code = "0A000"
@@ -45,10 +46,12 @@ const (
 	InvalidStatementName      Code = "26000"
 	InvalidAuthorization      Code = "28000"
 	InvalidPassword           Code = "28P01"
+	DependentObjectsExist     Code = "2BP01"
 	InvalidCursorName         Code = "34000"
 	InvalidSavepoint          Code = "3B001"
 	InvalidCatalogName        Code = "3D000"
 	InvalidSchemaName         Code = "3F000"
+	SerializationFailure      Code = "40001"
 	SyntaxErrorOrAccessRule   Code = "42000"
 	InsufficientPrivilege     Code = "42501"
 	SyntaxError               Code = "42601"
@@ -67,7 +70,10 @@ const (
 	UndefinedParameter        Code = "42P02"
 	DuplicateCursor           Code = "42P03"
 	DuplicateStatement        Code = "42P05"
+	DuplicateSchema           Code = "42P06"
+	DuplicateTable            Code = "42P07"
 	InvalidColumnReference    Code = "42P10"
+	InvalidObjectDefinition   Code = "42P17"
 	IndeterminateDatatype     Code = "42P18"
 	InvalidRecursion          Code = "42P19"
 	WindowingError            Code = "42P20"

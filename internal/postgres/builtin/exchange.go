@@ -33,7 +33,7 @@ var nanosecondTypes = map[string]types.Type{"TIMESTAMP_NS": types.Timestamp, "TI
 // Import returns the value of a cell of a view in DuckDB's dialect. As in a table, a list of plain values is an array, and any
 // other nested value is jsonb. A value that no type holds exactly is an error, but only in a query that reads it.
 func Import(cell string, t sqltype.Type, column string) Value {
-	isNested := func(t sqltype.Type) bool { return len(t.Children) > 0 }
+	isNested := func(t sqltype.Type) bool { return len(t.Children) > 0 && t.Name != "UNION" }
 	switch {
 	case !isNested(t):
 		return importScalar(cell, t, column)

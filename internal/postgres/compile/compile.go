@@ -90,7 +90,7 @@ func Parse(text string) (Statement, error) {
 
 // Compile leaves the variables that the query's SQL reads in env.
 func (s Statement) Compile(env *builtin.Env, catalog Catalog, parameters []Parameter) (*Query, error) {
-	c := &compiler{Env: env, catalog: catalog, text: s.Text, parameters: parameters}
+	c := &compiler{Env: env, origin: origin{catalog: catalog, text: s.Text, parameters: parameters}}
 	compiled, err := c.statement(s.Tree)
 	if err != nil {
 		return nil, err
@@ -111,15 +111,19 @@ func (s Statement) Compile(env *builtin.Env, catalog Catalog, parameters []Param
 // compiler has the state of one statement.
 type compiler struct {
 	*builtin.Env
+	origin
+
+	aliases   int // the number of those that have been given out
+	depth     int
+	viewBytes int // see spendOnView
+}
+
+// origin is the text that is being compiled: the statement's own, or that of a view.
+type origin struct {
 	catalog    Catalog
 	text       string // "" within a view, whose positions mean nothing to the user
 	parameters []Parameter
-
-	aliases int // the number of those that have been given out
-	depth   int
-
-	views     []string // the names of those that are being compiled, the outermost first
-	viewBytes int      // see spendOnView
+	views      []string // those that the text lies in, the outermost first
 }
 
 // maxDepth bounds the nesting of expressions and queries.

@@ -32,7 +32,7 @@ var errTooManyViews = sqlstate.New(sqlstate.StatementTooComplex, "the query uses
 // Translate returns the view as a query for DuckDB's own users. Its columns have the view's names, and the types that
 // builtin.Env.Export gives them. An error's position is in the view's Query.
 func (v *View) Translate(env *builtin.Env) (string, error) {
-	c := &compiler{Env: env, catalog: v.Catalog, text: v.Query, views: []string{v.Name}}
+	c := &compiler{Env: env, origin: origin{catalog: v.Catalog, text: v.Query, views: []string{v.Name}}}
 	q, err := c.viewQuery(v)
 	if err != nil {
 		return "", err
@@ -81,14 +81,9 @@ func (c *compiler) view(v *View) (*query, error) {
 		return nil, err
 	}
 
-	outer := *c
-	defer func() {
-		c.catalog, c.text, c.parameters, c.views = outer.catalog, outer.text, outer.parameters, outer.views
-	}()
-	c.catalog = v.Catalog
-	c.text = ""
-	c.parameters = nil
-	c.views = append(c.views, v.Name)
+	outer := c.origin
+	defer func() { c.origin = outer }()
+	c.origin = origin{catalog: v.Catalog, views: append(outer.views, v.Name)}
 
 	q, err := c.viewQuery(v)
 	if err != nil {
@@ -130,14 +125,17 @@ func (c *compiler) viewQuery(v *View) (*query, error) {
 	return q, nil
 }
 
-// inView returns an error that names the view which it comes from.
+// inView returns an error that names the innermost view which it comes from.
 func inView(name string, err error) error {
 	if failed, ok := errors.AsType[*engine.Error](err); ok { // It keeps its cause, by which the query may be tried again.
 		return failed.Within(name)
 	}
 
 	named := *sqlstate.From(err)
-	named.Message += " (in the view " + name + ")"
 	named.Position = 0
+	if !named.NamesView {
+		named.Message += " (in the view " + name + ")"
+		named.NamesView = true
+	}
 	return &named
 }

@@ -98,6 +98,7 @@ type Error struct {
 	Position      int    // in characters of the query, from 1; 0 if there is none
 	MissingTable  string // the topic's table that was not found, if that is the cause
 	Routine       string // the function in PostgreSQL that raises this error, if drivers look for it
+	NamesView     bool   // Message says which view the error comes from.
 }
 
 // New returns an error with a formatted message.

@@ -20,6 +20,8 @@ func TestViewsAreChangedInTransactions(t *testing.T) {
 	w.run("tags", statementsGivePostgresTagsAndNotices)
 	w.run("errors", mistakesHaveCodesAndCures)
 	w.run("transactions", othersSeeOnlyWhatIsCommitted)
+	w.run("cascades", aCascadeSparesTheViewsWhoseSourceIsBack)
+	w.run("broken views", aBrokenViewCanBeSetAside)
 	w.run("conflicts", theLaterOfTwoCommitsFails)
 	w.run("read-only", readOnlyTransactionsChangeNothing)
 }
@@ -115,6 +117,29 @@ func othersSeeOnlyWhatIsCommitted(w viewWorld) {
 	w.expectText("3", "CREATE VIEW reader AS TABLE draft; CREATE VIEW next AS SELECT 3 AS n; "+
 		"ALTER VIEW draft RENAME TO old; ALTER VIEW next RENAME TO draft; DROP VIEW old CASCADE; TABLE reader")
 	other.expectText("3", "TABLE reader")
+}
+
+func aCascadeSparesTheViewsWhoseSourceIsBack(w viewWorld) {
+	w.do("CREATE VIEW root AS SELECT 1 AS n; CREATE VIEW stem AS TABLE root; CREATE VIEW leaf AS TABLE stem")
+	w.do("DROP VIEW root CASCADE; CREATE VIEW root AS SELECT 2 AS n")
+	w.expectText("2", "TABLE leaf")
+
+	w.do("DROP VIEW root CASCADE; CREATE VIEW root AS SELECT 3 AS n; CREATE VIEW stem AS SELECT -n AS n FROM root")
+	w.expectText("-3", "TABLE leaf")
+
+	w.do("DROP VIEW root CASCADE")
+	w.do("CREATE VIEW root AS SELECT 4 AS n")
+	w.expectText("42P01", "TABLE stem")
+	w.expectText("42P01", "TABLE leaf")
+}
+
+func aBrokenViewCanBeSetAside(w viewWorld) {
+	w.do("CREATE VIEW source AS SELECT 1 AS n; CREATE VIEW broken AS SELECT n FROM source")
+	w.do("CREATE OR REPLACE VIEW source AS SELECT 1 AS m; CREATE VIEW used AS SELECT 1 AS n; CREATE VIEW using_it AS TABLE used")
+
+	w.expectText("42703", "ALTER VIEW used RENAME TO unused; ALTER VIEW broken RENAME TO used")
+	w.do("ALTER VIEW broken RENAME TO aside")
+	w.expectText("42703", "TABLE aside")
 }
 
 func theLaterOfTwoCommitsFails(w viewWorld) {

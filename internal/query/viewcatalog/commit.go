@@ -22,6 +22,7 @@ func (c *Catalog) Commit(ctx context.Context, d Draft) error {
 		return nil
 	}
 
+	d = d.withoutNeedlessCascades()
 	before, after, err := c.store(ctx, d)
 	c.audit(d, err)
 	if err != nil {

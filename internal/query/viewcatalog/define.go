@@ -3,6 +3,7 @@ package viewcatalog
 import (
 	"cmp"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -159,11 +160,23 @@ func (c *change) rename(was *views.View) error {
 		return err
 	}
 
-	if err := c.put(v, "alter"); err != nil {
+	err := c.put(v, "alter")
+	if c.maySetAside(v, err) {
+		c.write(v.Name, v)
+		c.record("alter", v)
+	} else if err != nil {
 		return err
 	}
 	c.write(was.Name, nil)
 	return nil
+}
+
+// maySetAside reports whether a plain view whose query fails may get its new name anyway, as dbt needs after a source has lost a
+// column. No view uses that name, nor can one before the commit, so nobody's rows change.
+func (c *change) maySetAside(v *views.View, err error) bool {
+	failed, ok := errors.AsType[*engine.Error](err)
+	_, isReleased := c.draft.writes[v.Name]
+	return ok && failed.Kind == engine.Invalid && !v.IsMaterialized() && !isReleased && len(c.set.Derived(v.Name)) == 0
 }
 
 func (c *change) drop(v *views.View) error {
@@ -187,10 +200,12 @@ func (c *change) drop(v *views.View) error {
 		}
 		c.notices = append(c.notices, "drop cascades to view "+dependent.Name)
 	}
-	for _, dropped := range append(dependents, v) {
-		c.write(dropped.Name, nil)
-		c.record("delete", dropped)
+	for _, dependent := range dependents {
+		c.draft = c.draft.withCascaded(dependent)
+		c.record("delete", dependent)
 	}
+	c.write(v.Name, nil)
+	c.record("delete", v)
 	return nil
 }
 

@@ -19,6 +19,8 @@ type write struct {
 	view *views.View // nil if the name is free
 	// replaces is the revision that the name had at the transaction's first write to it, or "" if it was free.
 	replaces string
+	// cascaded is the view that the name had, if it is free only because of a CASCADE. Otherwise it is nil.
+	cascaded *views.View
 }
 
 // IsEmpty reports whether there is nothing to commit.
@@ -64,11 +66,50 @@ func (d Draft) with(name string, v, was *views.View) Draft {
 		w.replaces = revisionOf(was)
 	}
 	w.view = v
+	w.cascaded = nil
 
 	writes := map[string]write{}
 	maps.Copy(writes, d.writes)
 	writes[name] = w
 	return Draft{writes: writes, entries: d.entries}
+}
+
+// withCascaded returns a draft without a view that uses a dropped one.
+func (d Draft) withCascaded(v *views.View) Draft {
+	d = d.with(v.Name, nil, v)
+	d.writes[v.Name] = write{replaces: d.writes[v.Name].replaces, cascaded: v} // The map is not shared yet.
+	return d
+}
+
+// withoutNeedlessCascades brings back the views that a CASCADE has dropped, if the names that they use have views again. dbt
+// replaces a materialized view by dropping and creating it in one transaction.
+func (d Draft) withoutNeedlessCascades() Draft {
+	isFree := func(name string) bool {
+		w, isWritten := d.writes[name]
+		return isWritten && w.view == nil
+	}
+
+	for isChanged := true; isChanged; {
+		isChanged = false
+		for _, name := range d.names() {
+			v := d.writes[name].cascaded
+			if v == nil || slices.ContainsFunc(v.Uses, isFree) {
+				continue
+			}
+			d = d.with(name, v, nil).withoutLastEntryOf(name)
+			isChanged = true
+		}
+	}
+	return d
+}
+
+func (d Draft) withoutLastEntryOf(name string) Draft {
+	for i, entry := range slices.Backward(d.entries) {
+		if entry.Object == name {
+			return Draft{writes: d.writes, entries: slices.Concat(d.entries[:i], d.entries[i+1:])}
+		}
+	}
+	return d
 }
 
 func (d Draft) withEntry(entry audit.Entry) Draft {

@@ -17,7 +17,7 @@ import (
 )
 
 // catchUpKeys follow the namespace in the keys that are restored from the store. Each may be on its own shard.
-var catchUpKeys = []string{"meta", "topics", "storage:tables", "configs", "acls", "quotas", "users", "schemas"}
+var catchUpKeys = []string{"meta", "topics", "storage:tables", "configs", "acls", "quotas", "views", "users", "schemas"}
 
 // newRewindWatcher returns nil without a remote tier. The watcher uses the other parts only once it runs.
 func (p *parts) newRewindWatcher() *rewind.Watcher {

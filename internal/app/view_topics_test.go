@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/kafka/relay"
+	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/quota"
@@ -23,11 +25,14 @@ import (
 
 const columnsSetting = "remote.storage.iceberg.columns"
 
-// relayed returns a client that reaches only the broker itself, as a caller.
-func relayed(t *testing.T, b *Broker, caller security.Caller, options ...kgo.Opt) *kgo.Client {
-	t.Helper()
+// relayOf returns a relay to a broker's handlers. Unless id is the broker's own, its requests come through Redis.
+func relayOf(b *Broker, id int32) *relay.Relay {
 	p := b.current()
-	r := relay.New(p.kafka.server, p.redis, p.cfg.Namespace, p.store.Cluster.Self().ID, p.store.Cluster.Nodes, slog.New(slog.DiscardHandler))
+	return relay.New(p.kafka.server, p.redis, p.cfg.Namespace, id, p.store.Cluster.Nodes, slog.New(slog.DiscardHandler))
+}
+
+func relayed(t *testing.T, r *relay.Relay, caller security.Caller, options ...kgo.Opt) *kgo.Client {
+	t.Helper()
 	c, err := r.Client(caller, options...)
 	if err != nil {
 		t.Fatal(err)
@@ -40,13 +45,17 @@ func TestTheRefresherNeedsNoLoginACLOrQuota(t *testing.T) {
 	b := start(t, load(t, "--korvet.redis.uri="+redistest.Start(t).URI(), "--korvet.broker.sasl.enabled=true",
 		"--korvet.broker.acl.enabled=true", "--korvet.broker.super-users=User:admin"))
 
-	refresher := relayed(t, b, security.Refresher(), kgo.TransactionalID(security.RefresherIDPrefix+"totals"))
+	own, other := relayOf(b, b.current().store.Cluster.Self().ID), relayOf(b, 99)
+	go own.Serve(t.Context()) // A single broker reads no mailbox by itself.
+	go other.Serve(t.Context())
+
+	refresher := relayed(t, other, security.Refresher(), kgo.TransactionalID(security.RefresherIDPrefix+"totals"))
 	marked := map[string]*string{"materialized.view": new("true")}
 	if _, err := kadm.NewClient(refresher).CreateTopic(t.Context(), 1, 1, marked, "totals"); err != nil {
 		t.Fatal(err)
 	}
 
-	admin := relayed(t, b, security.Caller{Principal: security.User("admin")})
+	admin := relayed(t, other, security.Caller{Principal: security.User("admin")})
 	if err := admin.ProduceSync(t.Context(), &kgo.Record{Topic: "totals"}).FirstErr(); !errors.Is(err, kerr.PolicyViolation) {
 		t.Errorf("a super user's record: %v", err)
 	}
@@ -77,7 +86,7 @@ func newViewTopic(t *testing.T, columns string, settings ...string) *viewTopic {
 	b := start(t, load(t, "--korvet.redis.uri="+redistest.Start(t).URI(), "--korvet.storage.remote.path=file://"+t.TempDir(),
 		"--korvet.sql.enabled=true", "--korvet.sql.duckdb-dir="+harness.InstalledDuckDB(t),
 		"--korvet.storage.worker.tick-interval=200ms"))
-	v := &viewTopic{t: t, broker: b, client: relayed(t, b, security.Refresher())}
+	v := &viewTopic{t: t, broker: b, client: relayed(t, relayOf(b, b.current().store.Cluster.Self().ID), security.Refresher())}
 
 	configs := map[string]*string{
 		"materialized.view": new("true"), "cleanup.policy": new("compact"), "remote.storage.enable": new("true"), columnsSetting: &columns,
@@ -164,6 +173,26 @@ func (v *viewTopic) expectCopied(sql, want string) {
 
 const describeOwn = "SELECT string_agg(column_name || ' ' || column_type, ', ') FROM (DESCRIBE TABLE) " +
 	"WHERE NOT regexp_matches(column_name, '^_kafka_(partition|offset|timestamp|append_time|key|value|headers)')"
+
+func TestTheCopyOfAMaterializedViewIsAnOrdinaryTopic(t *testing.T) {
+	v := newViewTopic(t, "n:long")
+	v.write("1", []byte(`{"n":1}`))
+
+	user := client(t, v.broker)
+	cluster := migrate.NewCluster(user)
+	m, err := topiccopy.Open(t.Context(), topiccopy.Options{From: cluster, To: cluster, Source: "v", Target: "copied"})
+	if err == nil {
+		err = m.Copy(t.Context(), false)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := user.ProduceSync(t.Context(), &kgo.Record{Topic: "copied", Key: []byte("2"), Value: []byte(`{"n":2}`)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	v.expect("SELECT sum(n) FROM copied", "3")
+}
 
 func TestDeclaredColumnsAreExact(t *testing.T) {
 	const (

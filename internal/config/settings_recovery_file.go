@@ -16,7 +16,7 @@ func recoveryFileSettings() []setting {
 	const group = "korvet.storage.remote.recovery-file."
 	return []setting{
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
-			doc: "Writes topics, settings, ACLs, quotas and committed offsets to the " +
+			doc: "Writes topics, settings, ACLs, quotas, views and committed offsets to the " +
 				"[recovery file](recovery.md#the-recovery-file) in the object store. " +
 				"If false, existing recovery files are ignored too."},
 		{name: group + "interval", def: "30s", field: func(c *Config) any { return &of(c).Interval },

@@ -73,6 +73,7 @@ func TestEverythingBesideTheRecordsIsRestoredWithDefaultSettings(t *testing.T) {
 	createUser := original.command("users", "create", "analyst", "--password-stdin")
 	createUser.Stdin = strings.NewReader("a long enough password")
 	must(t, createUser.Run())
+	original.redis("HSET", "korvet:views", "recent", `{"name":"recent","dialect":"duckdb","query":"FROM tiered"}`)
 	early := original.register("Early")
 	target := t.TempDir()
 	siteAt(t, original.dir).backUp(target) // The command lacks the broker's flag.
@@ -95,6 +96,10 @@ func TestEverythingBesideTheRecordsIsRestoredWithDefaultSettings(t *testing.T) {
 	if got := restored.run("users", "list"); !strings.Contains(got, "analyst") {
 		t.Errorf("the users are %s", got)
 	}
+	if got := restored.redis("HGET", "korvet:views", "recent"); !strings.Contains(got, "FROM tiered") {
+		t.Errorf("the view is %s", got)
+	}
+	restored.expectFailure("the SQL view recent exists", "backup", "restore", target, "--topic", "tiered", "--as", "Recent")
 	if got := restored.run("doctor", "--json", "--korvet.http.port=0"); !strings.Contains(got, "the newest backup is of") {
 		t.Errorf("doctor reports %s", got)
 	}

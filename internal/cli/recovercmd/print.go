@@ -30,7 +30,7 @@ func (r *recovered) print(out io.Writer) error {
 		fmt.Fprintf(out, "recovery file: %s, %v old; its offsets were read at %s\n",
 			b.Location, time.Duration(b.AgeSeconds)*time.Second, b.OffsetsTime.Format(time.RFC3339))
 		if b.Outdated {
-			fmt.Fprintln(out, "the recovery file is outdated: check the settings, ACLs and quotas")
+			fmt.Fprintln(out, "the recovery file is outdated: check the settings, ACLs, quotas and views")
 		}
 	}
 	topics, partitions, err := r.printTopics(out)
@@ -88,7 +88,7 @@ func (r *recovered) printTopics(out io.Writer) (topics, partitions int, err erro
 func (r *recovered) printState(out io.Writer) {
 	names := map[string]string{
 		recoveryfile.Configs: "resources with dynamic settings", recoveryfile.ACLs: "ACLs", recoveryfile.Quotas: "quotas", recoveryfile.Users: "users",
-		recoveryfile.Schemas: "schemas",
+		recoveryfile.Schemas: "schemas", recoveryfile.Views: "views",
 	}
 	for _, h := range r.Hashes {
 		fmt.Fprintf(out, "%s: %d in the recovery file, %s\n", names[h.Name], h.Entries, h.Action)

@@ -33,7 +33,7 @@ func New(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Rebuild the cluster from its tables and recovery file after Redis was lost",
-		Long: `Restore topics, offset ranges, consumer groups, dynamic settings, ACLs and quotas from the Iceberg tables and the
+		Long: `Restore topics, offset ranges, consumer groups, dynamic settings, ACLs, quotas and views from the Iceberg tables and the
 recovery file into an empty Redis. The records stay in the tables. Brokers and workers that noticed the loss may keep
 running, and resume afterwards; stop all others first. The command can be interrupted and run again. If Redis has
 conflicting data, it changes nothing and exits with 1.

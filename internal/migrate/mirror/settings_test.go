@@ -17,3 +17,12 @@ func TestAPinnedTableRetentionIsListedAsNotCopied(t *testing.T) {
 		}
 	}
 }
+
+func TestAMirrorOfAMaterializedViewIsAnOrdinaryTopic(t *testing.T) {
+	const marker = topicconfig.MaterializedViewName
+	from := migrate.Settings{Values: map[string]string{marker: "true"}, Own: []string{marker}}
+	to := migrate.Settings{Values: map[string]string{marker: "false"}}
+	if changes, _ := differences(from, to, nil); len(changes) > 0 {
+		t.Errorf("the mirror gets %v", changes)
+	}
+}

@@ -1,7 +1,7 @@
 // Package recovery restores Redis from the object store, when Redis has lost all of its data or its latest writes.
 //
 // The store has two sources for that. The tables hold the copied records, with their topic's id, settings and end
-// offsets. The recovery file holds what the tables lack: topics without a table, dynamic settings, ACLs, quotas, users,
+// offsets. The recovery file holds what the tables lack: topics without a table, dynamic settings, ACLs, quotas, views, users,
 // schemas and committed offsets. Records that were only in Redis cannot be restored.
 //
 // # Recovery file

@@ -25,7 +25,7 @@ type Backup struct {
 	Outdated bool `json:"outdated"`
 }
 
-// Hash is the dynamic settings, the ACLs, the quotas, the users or the schemas of a backup.
+// Hash is the dynamic settings, the ACLs, the quotas, the views, the users or the schemas of a backup.
 type Hash struct {
 	Name    string `json:"name"`
 	Entries int    `json:"entries"`
@@ -50,7 +50,7 @@ func (p *Plan) readBackup(ctx context.Context, s Source) (err error) {
 		p.notRestored("the recovery file %s, which is corrupt", location)
 	}
 	if found.State == nil {
-		p.notRestored("untiered topics, consumer groups, dynamic settings, ACLs, quotas and users that Redis lacks: " +
+		p.notRestored("untiered topics, consumer groups, dynamic settings, ACLs, quotas, views and users that Redis lacks: " +
 			"there is no recovery file")
 		return nil
 	}
@@ -87,7 +87,7 @@ func (p *Plan) planHashes(ctx context.Context, s Source, redis recoveryfile.Redi
 	}
 	hashes := map[string][]recoveryfile.Field{}
 	for name, fields := range p.state.Hashes {
-		if slices.Contains([]string{recoveryfile.Configs, recoveryfile.ACLs, recoveryfile.Quotas}, name) {
+		if slices.Contains([]string{recoveryfile.Configs, recoveryfile.ACLs, recoveryfile.Quotas, recoveryfile.Views}, name) {
 			hashes[name] = fields
 		} else if name != recoveryfile.Schemas { // see planSchemas
 			p.notRestored("the recovery file's %s, which only a newer version of korvet can restore", name)
@@ -112,8 +112,8 @@ func (p *Plan) planHashes(ctx context.Context, s Source, redis recoveryfile.Redi
 			return err
 		}
 		h := Hash{Name: name, Entries: len(hashes[name]), Action: Keep, fields: hashes[name]}
-		if name == recoveryfile.Users {
-			h.Entries-- // the key of HTTP tokens
+		if name == recoveryfile.Users || name == recoveryfile.Views {
+			h.Entries-- // the key of HTTP tokens, or the field that makes updates of views conflict
 		}
 		usersLost := name == recoveryfile.Users && p.metadataLost
 		if revision == "" || s.Backup != "" || usersLost {

@@ -25,7 +25,7 @@ func (w *fixture) backUp(age time.Duration, content recoveryfile.Content) {
 func TestRecoveryRestoresTheBackupWhereverItIsInterrupted(t *testing.T) {
 	w := newFixture(t)
 	w.table("tiered", earlier, 2, nil, run{0, 0, 50}, run{1, 0, 5})
-	configs := map[string]string{"remote.storage.enable": "true", "retention.ms": "999"}
+	configs := map[string]string{"remote.storage.enable": "true", "retention.ms": "999", "materialized.view": "true"}
 	w.backUp(0, recoveryfile.Content{
 		Topics: []recoveryfile.Topic{
 			{
@@ -34,7 +34,9 @@ func TestRecoveryRestoresTheBackupWhereverItIsInterrupted(t *testing.T) {
 			},
 			{Name: "untiered", ID: later1, Logs: []recoveryfile.Bounds{{End: 7}}},
 		},
-		Hashes: map[string][]recoveryfile.Field{recoveryfile.ACLs: {{"acl", "1"}}, "widgets": {{"a", "b"}}},
+		Hashes: map[string][]recoveryfile.Field{
+			recoveryfile.ACLs: {{"acl", "1"}}, recoveryfile.Views: {{":write", "1"}, {"v", "{}"}}, "widgets": {{"a", "b"}},
+		},
 		Groups: []recoveryfile.Group{{
 			Name: "g", Offsets: []recoveryfile.Offset{{TopicID: earlier, Offset: 60}, {TopicID: later1, Offset: 3}},
 		}},
@@ -43,6 +45,9 @@ func TestRecoveryRestoresTheBackupWhereverItIsInterrupted(t *testing.T) {
 	if notRestored := strings.Join(plan.NotRestored, "\n"); !strings.Contains(notRestored, "widgets") ||
 		!strings.Contains(notRestored, "21 or more") {
 		t.Errorf("not restored:\n%s", notRestored)
+	}
+	if views := plan.Hashes[1]; views.Name != recoveryfile.Views || views.Entries != 1 {
+		t.Errorf("the plan has %+v, want one view", views)
 	}
 	for taken := range len(w.steps(plan)) {
 		w.redis.Do("FLUSHALL")
@@ -68,7 +73,7 @@ func TestRecoveryRestoresTheBackupWhereverItIsInterrupted(t *testing.T) {
 		}
 		found, err := w.target.Metadata.ReadState(t.Context())
 		if err != nil || found.ClusterID != "cluster" || !maps.Equal(found.Topics["tiered"].Configs, configs) ||
-			w.redis.Text("HGET", "korvet:acls", "acl") != "1" {
+			w.redis.Text("HGET", "korvet:acls", "acl") != "1" || w.redis.Text("HGET", "korvet:views", "v") != "{}" {
 			t.Errorf("after %d steps: %+v, %v", taken, found, err)
 		}
 	}
@@ -103,6 +108,18 @@ func TestRetentionIsSuspendedUnlessItIsKnown(t *testing.T) {
 		if !maps.Equal(plan.Topics[0].Suspended, c.want) || (got == "-1") != (c.want != nil) {
 			t.Errorf("%s: suspended %v, retention.ms %q; want %v", name, plan.Topics[0].Suspended, got, c.want)
 		}
+	}
+}
+
+func TestAMaterializedViewsTableKeepsTheMarkerWithoutABackup(t *testing.T) {
+	w := newFixture(t)
+	const configs = `{"remote.storage.enable":"true","materialized.view":"true"}`
+	w.table("totals", later1, 1, iceberg.Properties{tables.ConfigsProperty: configs}, run{0, 0, 9})
+	w.recover()
+
+	found, err := w.target.Metadata.ReadState(t.Context())
+	if err != nil || found.Topics["totals"].Configs["materialized.view"] != "true" {
+		t.Errorf("%+v, %v", found, err)
 	}
 }
 

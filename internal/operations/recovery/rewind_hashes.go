@@ -25,13 +25,13 @@ func (a *attempt) holdTopicsIfDefaultsOutdated(ctx context.Context) error {
 	return nil
 }
 
-// restoreHashes replaces the dynamic settings, ACLs, quotas and users of which the backup has a later revision.
+// restoreHashes replaces the dynamic settings, ACLs, quotas, views and users of which the backup has a later revision.
 // Merging them would bring revoked access back.
 func (a *attempt) restoreHashes(ctx context.Context) error {
 	if a.saved == nil {
 		return nil
 	}
-	for _, name := range []string{recoveryfile.Configs, recoveryfile.ACLs, recoveryfile.Quotas, recoveryfile.Users} {
+	for _, name := range []string{recoveryfile.Configs, recoveryfile.ACLs, recoveryfile.Quotas, recoveryfile.Views, recoveryfile.Users} {
 		err := a.restoreHash(ctx, name)
 
 		// Usually another process has just restored the same hash, and the second try finds nothing left to do.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/operations/recovery/recoveryfile"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 	"github.com/korvet-io/korvet/internal/storage/remote"
@@ -182,5 +183,42 @@ func TestATopicWithLaterSettingsInItsTableIsHeld(t *testing.T) {
 		if a.unsettled["t"] != held {
 			t.Errorf("with version %d in the table, held topics: %v", version, a.unsettled)
 		}
+	}
+}
+
+func TestForgottenChangesOfViewsAreRestored(t *testing.T) {
+	w := newFixture(t)
+	c := w.catchUp()
+	store := views.NewStore(c.Metadata.Redis, views.Options{Namespace: "korvet", Timeout: time.Minute, Log: c.Log})
+	keepOnly := func(name string) {
+		err := store.Update(t.Context(), func(all views.Set) error {
+			clear(all)
+			all[name] = &views.View{Name: name}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	keepOnly("dropped")
+	w.redis.Do("COPY", "korvet:views", "snapshot")
+	keepOnly("created")
+	fields, revision, err := c.backupRedis().ReadHash(t.Context(), recoveryfile.Views)
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved := &recoveryfile.State{ClusterID: c.ClusterID, Number: 1, Revisions: map[string]string{recoveryfile.Views: revision}}
+	saved.Hashes = map[string][]recoveryfile.Field{recoveryfile.Views: fields}
+	if _, err := c.Archive().Write(t.Context(), saved); err != nil {
+		t.Fatal(err)
+	}
+	w.redis.Do("RENAME", "snapshot", "korvet:views")
+
+	if _, err := c.Run(t.Context(), func() {}); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := store.Current(t.Context()); err != nil || len(all) != 1 || all["created"] == nil {
+		t.Errorf("the views are %v, %v", all.Names(), err)
 	}
 }

@@ -134,7 +134,7 @@ func (c *collector) readSettings(ctx context.Context, now time.Time, all bool) (
 		hashes = append(hashes, Configs)
 	}
 	if poll {
-		hashes = append(hashes, ACLs, Quotas, Schemas, Users) // even without a key, a backup notes that users exist
+		hashes = append(hashes, ACLs, Quotas, Views, Schemas, Users) // even without a key, a backup notes that users exist
 	}
 	for _, hash := range hashes {
 		read, err := c.readHash(ctx, hash)

@@ -1,5 +1,5 @@
 // Package recoveryfile keeps copies of a cluster's state in the object store, so that korvet recover can restore what
-// the tables do not hold: topics, dynamic settings, ACLs, quotas, users, schemas and committed offsets. See
+// the tables do not hold: topics, dynamic settings, ACLs, quotas, views, users, schemas and committed offsets. See
 // docs/adr/redis-loss.md#the-recovery-file.
 package recoveryfile
 
@@ -20,6 +20,7 @@ const (
 	Configs = "configs"
 	ACLs    = "acls"
 	Quotas  = "quotas"
+	Views   = "views"
 	Schemas = "schemas" // the registry's index; the schemas have objects of their own
 	Users   = "users"   // only stored encrypted
 )

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -301,5 +302,21 @@ func TestAFailingBackupIsReportedAndRetried(t *testing.T) {
 	r.expect("the store is back", retryPause, 1)
 	if progress, err := r.writer.sources.Redis.Progress(t.Context()); r.failing || progress.Failure != "" || err != nil {
 		t.Errorf("failing %v, progress %+v, %v", r.failing, progress, err)
+	}
+}
+
+func TestViewsAreWrittenWithoutTheirReportsAndRequests(t *testing.T) {
+	r := newRig(t, 1)
+	r.expect("the first round", 0, 1)
+	r.expect("no change", time.Minute, 0)
+
+	r.redis.Do("HSET", "korvet:views:status", "v", "{}")
+	r.redis.Do("HSET", "korvet:views:requests", "v:token", "")
+	r.expect("a report and a request", hashPoll, 0)
+
+	r.redis.Do("HSET", "korvet:views", "v", "{}", ":rev", "1")
+	r.expect("a view", hashPoll, 1)
+	if hashes := r.newest().Hashes; len(hashes) != 1 || !slices.Equal(hashes[Views], []Field{{"v", "{}"}}) {
+		t.Errorf("the hashes are %v", hashes)
 	}
 }

@@ -207,7 +207,7 @@ func (x *execution) wordError(err error) error {
 	}
 
 	offset, hasPlace := thrown.offsetIn(x.statement.sql)
-	if view := x.job.Views.nameAt(offset, x.settings); hasPlace && view != "" {
+	if view := x.job.Views.nameAt(offset, x.settings); hasPlace && view != "" && x.job.Translation == nil {
 		return worded.Within(view)
 	}
 	return worded

@@ -67,13 +67,6 @@ func (t *tally) noteSummary(kind string, cell []byte) error {
 	return err
 }
 
-// rehearse computes all differences, and only reports a failure.
-func (j *job) rehearse(ctx context.Context) error {
-	sql, definitions := j.comparison(scope{isEverything: true})
-	sql = "SELECT count(#1), sum(strlen(#2)), sum(strlen(#3)) FROM (" + sql + ")"
-	return j.eachRow(ctx, j.query(sql, definitions), func([][]byte) error { return nil })
-}
-
 // comparisonTemplate takes the queries for the stored rows, the final periods, the computed rows and the origins, the condition
 // that a period is in scope, the error for a key that two rows have, and further rows for the result.
 //
@@ -144,9 +137,10 @@ func (j *job) storedRows(work scope, inScope string) string {
 	if j.storesTime() {
 		rowPeriod = j.plan.periodOf(sqltext.Identifier(j.plan.time))
 	}
-	header := fmt.Sprintf("decode(list_filter(%s, lambda h: h.key = '%s')[1].value)", j.own.column(datafile.HeadersID), originsHeader)
+	header := fmt.Sprintf(`decode(list_filter(%s, lambda "a header": struct_extract("a header", 'key') = '%s')[1].value)`,
+		j.own.column(datafile.HeadersID), originsHeader)
 	rows := fmt.Sprintf("FROM (SELECT decode(%s), decode(%s), %s, %s FROM %s) AS t(key, value, period, origins)",
-		j.own.column(datafile.KeyID), j.own.column(datafile.ValueID), rowPeriod, header, j.tableSQL(j.view.Name))
+		j.own.column(datafile.KeyID), j.own.column(datafile.ValueID), rowPeriod, header, j.own.table.SQL())
 
 	// Only a key with the time column cannot meet a row of another period.
 	if keyHasTime := len(j.plan.key) == 0 || slices.Contains(j.plan.key, j.plan.time); keyHasTime && !work.isEverything {

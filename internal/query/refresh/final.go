@@ -35,6 +35,9 @@ func (j *job) origins(rowsOf func(driver) string) string {
 		"WHERE period <> %d GROUP BY period", strings.Join(firsts, " UNION ALL "), nullPeriod)
 }
 
+const losesFinalPeriods = "the view has final periods, whose source rows have expired, so its name, columns, key and grouping by " +
+	"time cannot change: create another view beside it, or drop it first to give those periods up"
+
 // finalPeriods returns the query for the final periods among the stored rows in scope. It fails if there are some that the plan
 // cannot keep.
 func (j *job) finalPeriods(inScope string) string {
@@ -45,10 +48,8 @@ func (j *job) finalPeriods(inScope string) string {
 	}
 
 	period := "period"
-	if !j.keepsShape(m.Result) {
-		period = "CAST(error(" + sqltext.Literal("the view has final periods, whose source rows have expired, so its columns, key and "+
-			"grouping by time cannot change: keep them, give the new query another name, or drop the view first to lose those periods") +
-			" || left(origin, 0)) AS BIGINT)"
+	if j.isRenamed || !j.keepsShape(m.Result) { // The message reads the row, so that DuckDB raises it only if there is one.
+		period = "CAST(error(" + sqltext.Literal(losesFinalPeriods) + " || left(origin, 0)) AS BIGINT)"
 	}
 	return fmt.Sprintf(`SELECT DISTINCT %s AS period
 		FROM (SELECT period, unnest(string_split(origins, ',')) AS origin FROM (SELECT DISTINCT period, origins FROM "stored rows" WHERE %s))

@@ -30,6 +30,7 @@ type job struct {
 	views      engine.Views       // define viewQuery
 	isVolatile bool               // see viewcatalog.Reader.IsVolatile
 	plan       *plan
+	isRenamed  bool // The view is tried under a new name, and own is the table of its old one.
 }
 
 // source is a live table as of one moment.

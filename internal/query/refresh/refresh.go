@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata/views"
-	"github.com/korvet-io/korvet/internal/query/sqltext"
 	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 )
 
@@ -162,29 +161,5 @@ func (j *job) storeResult(ctx context.Context, result *views.Result) error {
 	if err == nil {
 		j.view = changed
 	}
-	return err
-}
-
-// Try implements viewcatalog.Refresher.
-func (r *Refresher) Try(ctx context.Context, set views.Set, v *views.View) error {
-	j, ctx, err := r.newJob(ctx, set, v, viewcatalog.ToDescribe)
-	if err != nil {
-		return err
-	}
-	j.plan, err = j.makePlan(ctx, nil)
-	if err != nil {
-		return err
-	}
-
-	if topic := r.topicNamed(v.Name); topic != nil && topic.Config.MaterializedView {
-		j.own, ctx, err = j.pin(ctx, v.Name)
-		if err != nil {
-			return err
-		}
-	}
-	if err := j.rehearse(ctx); err != nil {
-		return err
-	}
-	_, err = j.readGauges(ctx, sqltext.Identifier(viewQuery), j.views)
 	return err
 }

@@ -64,6 +64,7 @@ func (w *world) restoreTopic(t *topic, _ *rand.Rand) {
 	w.pause()
 	w.resumeWithout(t)
 
+	w.dropRollup(t)
 	w.topics("delete", t.name)
 	w.operate("backup", "restore", w.backupLocation(), "--topic", t.name)
 	w.adoptRestored(t.name, t.name)
@@ -88,6 +89,7 @@ func (w *world) adoptRestored(original, name string) {
 	t := w.backup[original].clone()
 	t.name = name
 	t.created = time.Now()
+	t.hasViews = false
 	w.model[name] = t
 
 	w.awaitEverywhere(t)

@@ -10,6 +10,8 @@
 //     latest row of each key if the topic is compacted.
 //   - The table has those rows up to the end that it states. At the last step, that must be all of them.
 //   - If the topic is compacted, a look-up on any machine returns the latest record of each key.
+//   - Two materialized views, a copy and a rollup with late records, come to equal their queries on those rows by themselves.
+//     The periods that may be final are left out.
 //
 // A record that is missing, repeated, changed or unknown fails the test at once. The test waits only for what korvet
 // removes in the background, such as expired rows. Once such a record is gone, it must never return.

@@ -1,10 +1,8 @@
 package life
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -13,9 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parquet-go/parquet-go"
-
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
+	"github.com/korvet-io/korvet/test/tablefiles"
 )
 
 func (w *world) deleteRows(t *topic, r *rand.Rand) { w.deleteCustomer(t, r) }
@@ -91,13 +88,19 @@ func (w *world) erase(t *topic, r *rand.Rand) {
 		p.records = slices.DeleteFunc(p.records, func(r record) bool { return r.customer == customer && !r.tombstone })
 	}
 
-	location := w.currentTable(t).Location()
 	erased := []byte(customer)
-	for _, dir := range []string{location, manifest.HiddenFolder(location)} {
-		must(w.t, search(localPath(dir), erased))
+	tables := []*topic{t}
+	if t.hasViews {
+		tables = append(tables, &topic{name: t.copyView()})
+	}
+	for _, table := range tables {
+		location := w.currentTable(table).Location()
+		for _, dir := range []string{location, manifest.HiddenFolder(location)} {
+			must(w.t, tablefiles.Search(localPath(dir), erased))
+		}
 	}
 	for _, m := range w.machines {
-		must(w.t, search(m.DataDir, erased))
+		must(w.t, tablefiles.Search(m.DataDir, erased))
 	}
 }
 
@@ -142,47 +145,4 @@ func deleteUnfinished(store string, lastKill time.Time) error {
 		}
 		return err
 	})
-}
-
-// search returns an error if a file below a directory has a text, as it is or in a Parquet value.
-func search(dir string, text []byte) error {
-	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		var content []byte
-		if err == nil && entry.Type().IsRegular() && entry.Name() != "ballast" {
-			content, err = os.ReadFile(path)
-		}
-		if errors.Is(err, fs.ErrNotExist) { // the brokers keep working
-			return nil
-		}
-
-		if err == nil && strings.HasSuffix(path, ".parquet") {
-			content, err = parquetValues(content)
-		}
-		if bytes.Contains(content, text) {
-			return fmt.Errorf("%s still has %s", path, text)
-		}
-		return err
-	})
-}
-
-// parquetValues returns all values of a file, one after the other.
-func parquetValues(content []byte) (all []byte, err error) {
-	reader := parquet.NewReader(bytes.NewReader(content))
-	defer func() { _ = reader.Close() }()
-
-	rows := make([]parquet.Row, 64)
-	for err == nil {
-		var n int
-		n, err = reader.ReadRows(rows)
-		for _, row := range rows[:n] {
-			for _, value := range row {
-				all = value.AppendBytes(all)
-			}
-		}
-	}
-
-	if errors.Is(err, io.EOF) {
-		return all, nil
-	}
-	return nil, err
 }

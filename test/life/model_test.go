@@ -28,6 +28,10 @@ type topic struct {
 	history     bool
 	compacting  bool // compaction has just begun, so the table may still have superseded rows
 	dropsValues bool // the history may lack values. That stays true, because a dropped value never returns.
+
+	hasViews bool
+	// finalBelow is the first period of the topic's rollup that cannot have an expired record.
+	finalBelow int64
 }
 
 type partition struct {

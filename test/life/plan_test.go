@@ -40,6 +40,7 @@ var actions = []action{
 	{name: "turn the tier off", weight: 1, topics: allTopics, run: (*world).endTiering},
 	{name: "re-create the topic", weight: 2, topics: allTopics, run: (*world).recreate, mayRush: true},
 	{name: "look up keys", weight: 2, topics: compactedTopics, run: (*world).lookUpKeys},
+	{name: "replace a view", weight: 1, topics: allTopics, run: (*world).replaceView, mayRush: true},
 	{name: "post events over HTTP", weight: 3, topics: allTopics, run: (*world).postEvents, mayRush: true},
 
 	{name: "keep a history", weight: 3, topics: historyTopics, run: (*world).keepHistory},

@@ -18,8 +18,10 @@ func (w *world) compareSQL(t *topic) error {
 	}
 
 	var differences []error
+	var all []record
 	for i, p := range t.partitions {
 		got, err := w.queryRows(t, i)
+		all = append(all, p.recordsOf(got)...)
 		if err == nil {
 			err = compareRows(withoutFields(t.expectLive(p)), got)
 		}
@@ -27,7 +29,10 @@ func (w *world) compareSQL(t *topic) error {
 			differences = append(differences, fmt.Errorf("SQL on %s, partition %d: %w", t.name, i, err))
 		}
 	}
-	return worst(differences)
+	if err := worst(differences); err != nil {
+		return err
+	}
+	return w.compareViews(t, all)
 }
 
 func withoutFields(rows []expected) []expected {
@@ -40,7 +45,24 @@ func withoutFields(rows []expected) []expected {
 func (w *world) queryRows(t *topic, partition int) (rows []row, _ error) {
 	query := fmt.Sprintf(`SELECT "%[1]soffset", epoch_ms("%[1]stimestamp"), coalesce(decode("%[1]skey"), $null), `+
 		`coalesce(decode("%[1]svalue"), $null) FROM %[2]s WHERE "%[1]spartition" = $partition ORDER BY 1`, t.prefix, t.name)
-	request, _ := json.Marshal(map[string]any{"query": query, "params": map[string]any{"null": null, "partition": partition}})
+	table, err := w.query(query, map[string]any{"null": null, "partition": partition})
+	if err != nil {
+		return nil, err
+	}
+
+	for cells := range table.Cells() {
+		r := row{key: cells[2].Text(), value: cells[3].Text()}
+		if _, err := fmt.Sscan(cells[0].Text()+" "+cells[1].Text(), &r.offset, &r.timestamp); err != nil {
+			return nil, err
+		}
+		rows = append(rows, r)
+	}
+	return rows, nil
+}
+
+// query runs a statement in the query API. Any refusal is pending: the table may be new, or its columns may be getting their prefix.
+func (w *world) query(sql string, params map[string]any) (*result.Table, error) {
+	request, _ := json.Marshal(map[string]any{"query": sql, "params": params})
 	response, err := w.http.Post(w.contact.URL("/api/v1/sql"), "application/json", bytes.NewReader(request))
 	if err != nil {
 		return nil, err
@@ -51,7 +73,7 @@ func (w *world) queryRows(t *topic, partition int) (rows []row, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	if response.StatusCode != http.StatusOK { // The table may be new, or its columns may be getting their prefix.
+	if response.StatusCode != http.StatusOK {
 		return nil, pending("%s: %s", response.Status, body)
 	}
 
@@ -59,12 +81,5 @@ func (w *world) queryRows(t *topic, partition int) (rows []row, _ error) {
 	if err := json.Unmarshal(body, &table); err != nil || table.Truncated {
 		return nil, fmt.Errorf("an incomplete result: %v %v", err, table.Warnings)
 	}
-	for cells := range table.Cells() {
-		r := row{key: cells[2].Text(), value: cells[3].Text()}
-		if _, err := fmt.Sscan(cells[0].Text()+" "+cells[1].Text(), &r.offset, &r.timestamp); err != nil {
-			return nil, err
-		}
-		rows = append(rows, r)
-	}
-	return rows, nil
+	return &table, nil
 }

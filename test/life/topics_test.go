@@ -79,6 +79,7 @@ func (w *world) awaitEverywhere(t *topic) {
 func (w *world) recreate(t *topic, r *rand.Rand) {
 	w.pause()
 	w.resumeWithout(t)
+	w.dropRollup(t)
 	w.topics("delete", t.name)
 	w.create(t.name, r)
 

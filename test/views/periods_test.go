@@ -186,6 +186,18 @@ func TestAPeriodIsFinalOnceItsRowsExpire(t *testing.T) {
 	u.expect("10 DE 4768.90; 12 DE 3.00", readRevenue)
 	u.expectError("has final periods", "ALTER MATERIALIZED VIEW revenue RENAME TO other")
 
+	u.alter("orders", "remote.storage.iceberg.columns", "total:double")
+	u.await("10 DE 4768.9; 12 DE 3.0", readRevenue)
+
+	_, err := u.admin().DeleteTopic(t.Context(), "orders")
+	check(t, err)
+	u.createTable("orders", 1, decimalTotals)
+	u.kafka = u.client()
+	u.produce("orders", order(6, "10:00", "DE", "5"))
+	u.expectError("has final periods", "REFRESH MATERIALIZED VIEW revenue")
+	u.expect("10 DE 4768.9; 12 DE 3.0", readRevenue)
+	u.await("6", "SELECT order_id FROM copy")
+
 	u.run("DROP MATERIALIZED VIEW revenue", createRevenue)
-	u.expect("10 DE 10.00; 10 FR 1.00; 12 DE 2.00", readRevenue)
+	u.expect("10 DE 5.00", readRevenue)
 }

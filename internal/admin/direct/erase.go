@@ -7,28 +7,59 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/erasecommand"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/operations/erasure"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )
 
-// EraseTarget finds a topic and its table, by the name of either.
+// EraseTarget finds a topic and its table, by the name of either, and the materialized views that are derived from it.
 func (s *Storage) EraseTarget(ctx context.Context, name, version string) (*erasecommand.Target, error) {
 	t, err := s.OpenTable(ctx, name, version)
 	if err != nil {
 		return nil, err
 	}
-	backups, err := s.Metadata(version).BackupTargets(ctx)
+
+	target := s.eraseTargetOf(t)
+	target.Backups, err = s.Metadata(version).BackupTargets(ctx)
 	if err != nil {
 		return nil, err
 	}
+	target.Views, err = s.viewsToErase(ctx, t.Name, version)
+	return target, err
+}
 
+func (s *Storage) viewsToErase(ctx context.Context, table, version string) (list []erasecommand.View, _ error) {
+	store := views.NewStore(s.Redis, views.Options{Namespace: s.cfg.Namespace, Timeout: s.cfg.Redis.Timeout, Log: slog.New(slog.DiscardHandler)})
+	set, err := store.Current(ctx)
+	for _, v := range set.MayHold(table) {
+		list = append(list, erasecommand.View{
+			Name: v.Name,
+			Refresh: func(ctx context.Context) (views.Status, error) {
+				if err := store.AwaitRefresh(ctx, v.Name, func() {}); err != nil {
+					return views.Status{}, err
+				}
+				return store.Status(ctx, v.Name)
+			},
+			Open: func(ctx context.Context) (*erasecommand.Target, error) {
+				t, err := s.OpenTable(ctx, v.Name, version)
+				if err != nil {
+					return nil, err
+				}
+				return s.eraseTargetOf(t), nil
+			},
+		})
+	}
+	return list, err
+}
+
+func (s *Storage) eraseTargetOf(t *Table) *erasecommand.Target {
 	shared := &s.cfg.Storage.Shared
 	return &erasecommand.Target{
 		Client: erasure.Client{Namespace: s.cfg.Namespace, Topic: t.Topic, Table: t.Table, Messages: s.Messages},
 		Topics: t.allTopics, Store: s.Store, Folder: s.Settings.NamespaceFolder(), Servers: s.messageServers,
-		UploadEpoch: shared.UploadEpoch, L0Grace: shared.Grace, Backups: backups,
-	}, nil
+		UploadEpoch: shared.UploadEpoch, L0Grace: shared.Grace,
+	}
 }
 
 // Schemas returns the registry's schemas, including those that only the store still has.

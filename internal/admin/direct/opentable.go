@@ -17,6 +17,7 @@ import (
 // Table is a topic's table, opened for commits that the storage worker learns of.
 type Table struct {
 	*tables.Table
+	Name  string
 	Topic *metadata.Topic
 
 	allTopics []*metadata.Topic // with resolved settings
@@ -33,7 +34,7 @@ func (s *Storage) OpenTable(ctx context.Context, name, version string) (*Table, 
 	if topic == nil {
 		return nil, NoTableError(name)
 	}
-	return &Table{Table: s.openEntry(entry, hint), Topic: topic, allTopics: topics}, nil
+	return &Table{Table: s.openEntry(entry, hint), Name: entry.Name, Topic: topic, allTopics: topics}, nil
 }
 
 // listTables returns the tables' entries, the topics with resolved settings, and the hint for openEntry.

@@ -32,12 +32,13 @@ const (
 	PlaceRedisFiles   = erasure.PlaceRedisFiles
 	PlaceDeadLetters  = "dead-letters"
 	PlaceMirror       = "mirror"
+	PlaceViews        = "views"
 )
 
 // Acceptable lists the places that an operator may declare to be dealt with.
 var Acceptable = []string{
 	PlaceRecords, PlaceCheck, PlaceUnreadable, PlaceTombstones, PlaceDeleteEvents, PlaceColumns, PlaceRefs, PlaceL0,
-	PlaceStore, PlaceRedisFiles, PlaceDeadLetters, PlaceMirror,
+	PlaceStore, PlaceRedisFiles, PlaceDeadLetters, PlaceMirror, PlaceViews,
 }
 
 // correctTheCheck is the advice for a search that could not have matched.
@@ -50,6 +51,7 @@ const repeatForLonger = "repeat it, if need be with a longer --timeout"
 // Remainder is a place that may still hold erased rows.
 type Remainder struct {
 	Place    string `json:"place"`
+	View     string `json:"view,omitempty"` // the materialized view that has it; empty for the topic itself
 	What     string `json:"what"`
 	Ends     string `json:"ends"`               // how it ends
 	EndsMs   int64  `json:"ends_at,omitempty"`  // about when, if it ends by itself
@@ -60,6 +62,7 @@ type Remainder struct {
 // Report is the state of an erasure.
 type Report struct {
 	Topic       string        `json:"topic"`
+	Views       []string      `json:"views"` // the materialized views that were erased with it
 	Complete    bool          `json:"complete"`
 	RequestedMs int64         `json:"requested"` // it covers the rows that were deleted before
 	Stage       expunge.Stage `json:"stage"`
@@ -90,73 +93,109 @@ type Target struct {
 	Servers              func(context.Context) ([]erasure.Server, error)
 	UploadEpoch, L0Grace time.Duration
 	Backups              []metadata.BackupTarget
+
+	// Views are the materialized views that may hold values from the table, each after those that it uses.
+	Views []View
 }
 
 // Run requests an erasure and waits for it. If ctx ends first, the worker continues, and the report says how far it is.
 func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
-	r := &Report{Topic: t.Topic.Name, RedisFiles: []string{}, Remaining: []Remainder{}, Backups: []string{}}
+	r := &Report{Topic: t.Topic.Name, Views: []string{}, RedisFiles: []string{}, Remaining: []Remainder{}, Backups: []string{}}
 	for _, target := range t.Backups {
 		r.Backups = append(r.Backups, target.String())
 	}
 
-	places := &survey{Target: t, options: &o, checks: newChecks(o.Searches), report: r}
-	proceed, err := places.trySearch(ctx)
+	own := &survey{Target: t, options: &o, checks: newChecks(o.Searches), report: r}
+	proceed, err := own.trySearch(ctx)
 	if !proceed {
 		return r, err
 	}
+	all := append([]*survey{own}, own.refreshViews(ctx)...)
 
-	e, logEnds, err := t.Request(ctx, o.Grace)
-	if err != nil {
-		return nil, err
-	}
-	s, failure := t.Await(ctx, &e, o.Grace, o.Progress)
-
-	// If the request has joined an earlier erasure too late, a second one follows.
-	if s != nil && !e.Covers(s, logEnds, len(o.Searches) > 0) {
-		e, _, err = t.Request(ctx, o.Grace)
-		if err != nil {
+	// The workers erase all tables side by side.
+	for _, s := range all {
+		if err := s.request(ctx); err != nil {
 			return nil, err
 		}
-		s, failure = t.Await(ctx, &e, o.Grace, o.Progress)
+	}
+	for _, s := range all {
+		if isDone, err := s.await(ctx); !isDone {
+			return r, err
+		}
 	}
 
-	r.RequestedMs = cmp.Or(e.SinceMs, e.RequestedMs)
-	r.Stage = e.Stage
-	r.Rewritten, r.Deleted = e.Rewritten, e.Deleted
-	places.state, places.erasure = s, &e
-	if s == nil {
-		places.add(PlaceWorker, erasure.DescribeStage(&e, failure),
-			"the storage worker continues by itself; repeat the command to wait for it, if need be with a longer --timeout")
-		return r, nil
-	}
-
-	err = places.run(ctx)
+	err = own.run(ctx, all[1:])
 	if ctx.Err() != nil {
-		places.add(PlaceWorker, "the command was stopped before it had checked the table and rewritten Redis's files",
+		own.add(PlaceWorker, "the command was stopped before it had checked the table and rewritten Redis's files",
 			repeatForLonger)
 		return r, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return r, t.conclude(ctx, r, e, o.Accept)
+
+	r.conclude(o.Accept)
+	for _, s := range all {
+		if err := s.recordEnd(ctx); err != nil {
+			return r, err
+		}
+	}
+	return r, nil
 }
 
-// conclude decides whether an erasure is complete, and records that in the table.
-func (t *Target) conclude(ctx context.Context, r *Report, e expunge.Erasure, accepted []string) error {
+func (s *survey) request(ctx context.Context) error {
+	e, logEnds, err := s.Request(ctx, s.options.Grace)
+	s.erasure = &e
+	s.logEnds = logEnds
+	return err
+}
+
+// await reports whether the worker has done its part.
+func (s *survey) await(ctx context.Context) (isDone bool, _ error) {
+	o := s.options
+	state, failure := s.Await(ctx, s.erasure, o.Grace, o.Progress)
+
+	// If the request has joined an earlier erasure too late, a second one follows.
+	if state != nil && !s.erasure.Covers(state, s.logEnds, len(o.Searches) > 0) {
+		if err := s.request(ctx); err != nil {
+			return false, err
+		}
+		state, failure = s.Await(ctx, s.erasure, o.Grace, o.Progress)
+	}
+
+	e, r := s.erasure, s.report
+	if !s.isView {
+		r.RequestedMs = cmp.Or(e.SinceMs, e.RequestedMs)
+	}
+	r.Stage = e.Stage
+	r.Rewritten += e.Rewritten
+	r.Deleted += e.Deleted
+
+	s.state = state
+	if state == nil {
+		s.add(PlaceWorker, erasure.DescribeStage(e, failure),
+			"the storage worker continues by itself; repeat the command to wait for it, if need be with a longer --timeout")
+	}
+	return state != nil, nil
+}
+
+// conclude decides whether an erasure is complete.
+func (r *Report) conclude(accepted []string) {
 	r.Complete = true
 	for i := range r.Remaining {
 		left := &r.Remaining[i]
 		left.Accepted = slices.Contains(accepted, left.Place)
 		r.Complete = r.Complete && left.Accepted
 	}
+}
 
-	var err error
-	x := expunge.Steps{Table: t.Table}
-	if r.Complete {
-		err = x.Close(ctx, e)
+// recordEnd stores the report's verdict in the table.
+func (s *survey) recordEnd(ctx context.Context) (err error) {
+	x := expunge.Steps{Table: s.Table}
+	if s.report.Complete {
+		err = x.Close(ctx, *s.erasure)
 	} else {
-		err = x.Save(ctx, 0, &e, nil) // for its FirstCut
+		err = x.Save(ctx, 0, s.erasure, nil) // for its FirstCut
 	}
 
 	// After a conflict, the next erasure of the same deletions only counts from an earlier time.

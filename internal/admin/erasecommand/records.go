@@ -110,7 +110,7 @@ func (s *survey) checkRows(ctx context.Context, files fileSet) error {
 	s.addRows(PlaceCheck, &found[similar], "rows that have what you seek in another field, spelling or encoding",
 		"look at them, delete the person's and repeat the command; if only others' are left, give --accept "+PlaceCheck)
 	for _, c := range s.checks {
-		if flaw := c.flaw(); flaw != "" {
+		if flaw := c.flaw(); flaw != "" && !s.isView { // A view need not have the fields of its source.
 			s.add(PlaceCheck, flaw, correctTheCheck)
 		}
 	}
@@ -140,6 +140,7 @@ func (s *survey) addRows(place string, rows *rowList, what, ends string) {
 func (s *survey) addUnsearched() {
 	const ends = "repeat the DELETE, and then this command with --filter or --search, which checks that none is left"
 	switch {
+	case s.isView: // Nobody deletes its rows.
 	case s.erasure.Unseen:
 		s.add(PlaceRecords, "some records were not yet in the table when an engine last changed it, and may match", ends)
 	case s.Topic.Config.ColumnFormat().Debezium:

@@ -1,6 +1,7 @@
 package erasecommand
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,37 +17,69 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
-// survey fills the report of an erasure. state and erasure are set once the worker has done its part.
+// survey fills the report of an erasure with what concerns one table. state is set once the worker has done its part.
 type survey struct {
 	*Target
+	isView  bool // The table is that of a materialized view of the erased one.
 	state   *tables.State
 	erasure *expunge.Erasure
+	logEnds map[int32]int64 // at the request
 	options *Options
 	checks  checks
 	report  *Report
 }
 
 func (s *survey) add(place, what, ends string) *Remainder {
-	s.report.Remaining = append(s.report.Remaining, Remainder{Place: place, What: what, Ends: ends})
+	left := Remainder{Place: place, What: what, Ends: ends}
+	if s.isView {
+		left.View = s.Topic.Name
+	}
+	s.report.Remaining = append(s.report.Remaining, left)
 	return &s.report.Remaining[len(s.report.Remaining)-1]
 }
 
-func (s *survey) run(ctx context.Context) error {
-	erased, err := expunge.Steps{Table: s.Table}.ErasedObjects(ctx, s.state, s.erasure)
-	if err != nil {
-		return err
-	}
-
-	if err := s.checkRecords(ctx); err != nil {
-		return err
-	}
-	if err := s.checkColumns(); err != nil {
-		return err
+// run checks the erased table and those of its views, and then what they have in common.
+func (s *survey) run(ctx context.Context, views []*survey) error {
+	all := append([]*survey{s}, views...)
+	erased := make([]objstore.Period, len(all))
+	for i, table := range all {
+		var err error
+		erased[i], err = table.checkTable(ctx)
+		if err != nil {
+			return err
+		}
 	}
 
 	if err := s.rewriteRedisFiles(ctx); err != nil {
 		return err
 	}
+	for i, table := range all {
+		if err := table.checkCopies(ctx, erased[i]); err != nil {
+			return err
+		}
+	}
+
+	if err := s.checkMoves(ctx); err != nil {
+		return err
+	}
+	s.checkTopics()
+	return ctx.Err()
+}
+
+// checkTable searches the table, and returns the times of the objects that its erasure has deleted.
+func (s *survey) checkTable(ctx context.Context) (erased objstore.Period, err error) {
+	erased, err = expunge.Steps{Table: s.Table}.ErasedObjects(ctx, s.state, s.erasure)
+	if err != nil {
+		return erased, err
+	}
+	if err := s.checkRecords(ctx); err != nil {
+		return erased, err
+	}
+	return erased, s.checkColumns()
+}
+
+// checkCopies looks for the table's rows in Redis, in L0 objects, and in what the store and engines keep of its files.
+func (s *survey) checkCopies(ctx context.Context, erased objstore.Period) error {
 	shared, err := s.checkLogs(ctx)
 	if err != nil {
 		return err
@@ -66,13 +99,7 @@ func (s *survey) run(ctx context.Context) error {
 		s.add(PlaceRefs, "tags or branches have kept earlier snapshots: "+strings.Join(refs, ", "),
 			"drop any that are left in an engine, and repeat the command")
 	}
-
-	if err := s.checkMoves(ctx); err != nil {
-		return err
-	}
-
-	s.checkTopics()
-	return ctx.Err()
+	return nil
 }
 
 // checkLogs finds records that a failover has brought back, and reports whether the topic has used L0 objects.
@@ -103,7 +130,7 @@ func (s *survey) checkL0(ctx context.Context) error {
 		return err
 	}
 
-	last := l0ref.UploadEpochAt(uint64(s.report.RequestedMs), s.UploadEpoch)
+	last := l0ref.UploadEpochAt(uint64(cmp.Or(s.erasure.SinceMs, s.erasure.RequestedMs)), s.UploadEpoch)
 	newest := l0ref.UploadEpoch(0)
 	for _, name := range names {
 		epoch, ok := l0ref.ParseFolder(name)

@@ -46,6 +46,7 @@ func newErase(e *process.Env) *cobra.Command {
 		Short: "Remove the bytes of a table's deleted rows",
 		Long: `After a DELETE in an engine, remove the deleted rows from data files, snapshots, Redis and its files.
 The table loses its time travel, and the topic's records leave Redis: consumers read them from the table.
+The materialized views that are derived from the table are refreshed, and then erased too.
 A storage worker does the work, and continues if the command is interrupted.
 
 The exit code is 0 if the erasure is complete, and 3 if the report lists a place that may still hold the rows:
@@ -62,6 +63,7 @@ The exit code is 0 if the erasure is complete, and 3 if the report lists a place
   redis-files    the files of a Redis server that the command cannot rewrite, and older files beside them
   dead-letters   dead-letter topics
   mirror         the source of a mirror topic
+  views          materialized views whose refresh fails, or whose final periods were not checked
 
 The command needs write access to the object store and Redis, with a broker's settings.` + settings.Help,
 		Example: `  korvet tables erase orders --config korvet.yml --filter 'value.customer == "c-1042"'
@@ -188,6 +190,9 @@ func printErasure(out io.Writer, r *erasecommand.Report, asJSON bool) error {
 	} else {
 		fmt.Fprintf(out, "Topic %s, rows deleted before %s\n", r.Topic, output.Time(r.RequestedMs))
 	}
+	if len(r.Views) > 0 {
+		fmt.Fprintf(out, "The erasure includes the materialized views %s.\n", strings.Join(r.Views, ", "))
+	}
 	if r.Stage == expunge.StageDone {
 		fmt.Fprintf(out, "The records have left Redis. In the store, %s rewritten and %s deleted.\n",
 			output.Count(r.Rewritten, "file"), output.Count(r.Deleted, "file"))
@@ -200,6 +205,9 @@ func printErasure(out io.Writer, r *erasecommand.Report, asJSON bool) error {
 		state := "remaining"
 		if left.Accepted {
 			state = "accepted"
+		}
+		if left.View != "" {
+			state += ", in the view " + left.View
 		}
 		fmt.Fprintf(out, "\n%s (%s): %s\n  ends: %s\n", left.Place, state, left.What, left.Ends)
 		if left.Where != "" {

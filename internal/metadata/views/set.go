@@ -91,3 +91,15 @@ func (s Set) Derived(name string) (derived []*View) {
 	}
 	return derived
 }
+
+// MayHold returns the materialized views whose topics may have values from a table, each after those that it uses.
+func (s Set) MayHold(table string) []*View {
+	derived := s.Derived(table)
+	return slices.DeleteFunc(s.InOrder(s.Names()), func(v *View) bool {
+		if !v.IsMaterialized() || v.Name == table {
+			return true
+		}
+		result := v.Materialization.Result
+		return !slices.Contains(derived, v) && (result == nil || !slices.Contains(result.Sources, table))
+	})
+}

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // Dialect is the SQL that a view is written in.
@@ -95,6 +97,11 @@ type Result struct {
 	Key     []string `json:"key,omitempty"`
 	// Period is the column by which the view is a rollup. It is empty for any other view.
 	Period string `json:"period,omitempty"`
+	// Sources has the sorted names of all tables that the topic has ever had rows from, also through other materialized views.
+	// Its superseded rows stay in its files, so an erasure must reach it even after its query has changed.
+	Sources []string `json:"sources,omitempty"`
+	// FinalSources has the ids of the topics that the rollup's periods come from, once some of those are final.
+	FinalSources []uuid.UUID `json:"final_sources,omitempty"`
 	// IsComplete is false while the topic gets its first rows, or rows with other columns. No query may read it then.
 	IsComplete bool `json:"complete"`
 }

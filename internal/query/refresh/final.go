@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
@@ -35,8 +37,8 @@ func (j *job) origins(rowsOf func(driver) string) string {
 		"WHERE period <> %d GROUP BY period", strings.Join(firsts, " UNION ALL "), nullPeriod)
 }
 
-const losesFinalPeriods = "the view has final periods, whose source rows have expired, so its name, columns, key and grouping by " +
-	"time cannot change: create another view beside it, or drop it first to give those periods up"
+const losesFinalPeriods = "the view has final periods, whose source rows have expired, so its name, columns, key, grouping by " +
+	"time and source topic cannot change: create another view beside it, or drop it first to give those periods up"
 
 // finalPeriods returns the query for the final periods among the stored rows in scope. It fails if there are some that the plan
 // cannot keep.
@@ -57,6 +59,25 @@ func (j *job) finalPeriods(inScope string) string {
 		WHERE TRY_CAST(split_part(origin, '@', 2) AS BIGINT) BETWEEN low AND high`, period, inScope, strings.Join(expired, ", "))
 }
 
+// driverIDs returns the topics that the periods come from.
+func (j *job) driverIDs() (ids []uuid.UUID) {
+	for _, d := range j.plan.drivers {
+		ids = append(ids, j.sources[d.table].id)
+	}
+	return ids
+}
+
+// checkFinalSources fails if the view no longer reads a topic from which it has final periods, as after that was deleted and
+// restored. The offsets in their headers would then mean nothing.
+func (j *job) checkFinalSources() error {
+	for _, id := range j.result().FinalSources {
+		if !slices.Contains(j.driverIDs(), id) {
+			return invalid("%s", losesFinalPeriods)
+		}
+	}
+	return nil
+}
+
 // expiredOffsets returns a row of VALUES for each partition in which retention has removed rows. Those that DeleteRecords has
 // removed count as deleted instead.
 func (j *job) expiredOffsets() (rows []string) {
@@ -73,7 +94,7 @@ func (j *job) expiredOffsets() (rows []string) {
 // keepsShape reports whether rows of an earlier result can stand beside those of the plan. Their types may differ, since the
 // table converts them.
 func (j *job) keepsShape(was *views.Result) bool {
-	now := j.plan.result(j.view.Materialization)
+	now := j.result()
 	hasSameName := func(a, b views.Column) bool { return a.Name == b.Name }
 	return j.storesTime() && was.Period == now.Period && slices.Equal(was.Key, now.Key) && slices.EqualFunc(was.Columns, now.Columns, hasSameName)
 }

@@ -43,12 +43,25 @@ type driver struct {
 	table string // its own name, which the query need not use
 }
 
-// result returns the description of the rows that the plan gives a materialization.
-func (p *plan) result(m *views.Materialization) *views.Result {
-	r := &views.Result{ID: m.ID, Columns: p.layout.Columns, Key: p.key, IsComplete: true}
-	if p.isRollup {
-		r.Period = p.time
+// result returns the description of the rows that the job gives its topic.
+func (j *job) result() *views.Result {
+	r := &views.Result{ID: j.view.Materialization.ID, Columns: j.plan.layout.Columns, Key: j.plan.key, IsComplete: true}
+	if j.plan.isRollup {
+		r.Period = j.plan.time
 	}
+
+	if was := j.view.Materialization.Result; was != nil && was.ID == r.ID {
+		r.FinalSources = was.FinalSources
+	}
+
+	r.Sources = slices.Clone(j.inputs.tables)
+	for _, v := range j.inputs.views { // They include the view itself.
+		if v.IsMaterialized() && v.Materialization.Result != nil {
+			r.Sources = append(r.Sources, v.Materialization.Result.Sources...)
+		}
+	}
+	slices.Sort(r.Sources)
+	r.Sources = slices.Compact(r.Sources)
 	return r
 }
 

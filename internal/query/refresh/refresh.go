@@ -33,6 +33,9 @@ func (t *task) refresh(ctx context.Context, began time.Time) error {
 	defer t.turns.Release(1)
 
 	j.plan, err = j.makePlan(pinned, t.plan)
+	if err == nil {
+		err = j.checkFinalSources()
+	}
 	if err != nil {
 		return err
 	}
@@ -101,11 +104,14 @@ func (t *task) update(ctx context.Context, j *job, began time.Time) (mayHaveChan
 		if err := t.report(ctx); err != nil {
 			return false, err
 		}
-		if err := j.storeResult(ctx, j.plan.result(j.view.Materialization)); err != nil {
-			return false, err
-		}
 	}
-	return work.isEverything || counts.changes() > 0, nil
+
+	result := j.result()
+	result.FinalSources = nil
+	if len(next.final) > 0 {
+		result.FinalSources = j.driverIDs()
+	}
+	return work.isEverything || counts.changes() > 0, j.storeResult(ctx, result)
 }
 
 // write commits the differences in some periods.

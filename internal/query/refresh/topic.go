@@ -109,8 +109,7 @@ func (j *job) createTopic(ctx context.Context) (*metadata.Topic, error) {
 
 // isInShape reports whether the view's Result and its topic have the plan's columns.
 func (j *job) isInShape(topic *metadata.Topic) bool {
-	m := j.view.Materialization
-	return reflect.DeepEqual(m.Result, j.plan.result(m)) && len(j.settingsToChange(topic)) == 0
+	return reflect.DeepEqual(j.view.Materialization.Result, j.result()) && len(j.settingsToChange(topic)) == 0
 }
 
 func (j *job) settingsToChange(topic *metadata.Topic) (changes []kadm.AlterConfig) {

@@ -19,6 +19,9 @@ func (r *Refresher) Try(ctx context.Context, set views.Set, v *views.View) error
 		return err
 	}
 	ctx, err = j.pinPredecessor(ctx)
+	if err == nil {
+		err = j.checkFinalSources()
+	}
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -81,7 +80,7 @@ func TestAViewIsComputedAgainAfterRedisIsLost(t *testing.T) {
 	storeSettings := slices.DeleteFunc(slices.Clone(u.cluster.Settings), func(s string) bool { return !strings.Contains(s, ".remote.") })
 	program.Await(t, func() error {
 		plan := harness.Command(t, append([]string{"recover", "--dry-run", "--redis-uri", empty.URI()}, storeSettings...)...)
-		if !regexp.MustCompile(`views.*\b3\b|\b[23] views`).MatchString(plan) {
+		if !strings.Contains(plan, "views: 2 in the recovery file") {
 			return fmt.Errorf("the recovery file lacks the views:\n%s", plan)
 		}
 		return nil

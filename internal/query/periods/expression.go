@@ -177,10 +177,25 @@ func (p *printer) call(e plantree.Node) string {
 	switch {
 	case name == "list_transform" && len(arguments) > 0 && data["has_index"] != true:
 		return p.transform(arguments, data.Child("lambda_expr"))
+	case name == "struct_pack":
+		return p.structure(arguments, e.Child("return_type").Child("type_info").List("child_types"))
 	case e["has_serialize"] == true && name != "list_value" && name != "struct_extract":
 		return p.fail()
 	}
 	return sqltext.Identifier(name) + "(" + p.join(arguments, ", ") + ")"
+}
+
+// structure writes the struct in which PostgreSQL's dialect passes values to a lambda.
+func (p *printer) structure(values, fields []plantree.Node) string {
+	if len(values) != len(fields) {
+		return p.fail()
+	}
+
+	members := make([]string, len(values))
+	for i, value := range values {
+		members[i] = sqltext.Identifier(fields[i].Text("first")) + ": " + p.expression(value)
+	}
+	return "{" + strings.Join(members, ", ") + "}"
 }
 
 // transform writes a lambda, with which PostgreSQL's dialect names a value that it needs twice. After the list, the arguments

@@ -152,6 +152,7 @@ func TestAnOriginGivesTheValuesOfItsExpression(t *testing.T) {
 		{"coalesce(TRY_CAST(text AS DATE), DATE '2000-01-01')", `"text"`},
 		{"CASE WHEN placed < '2027-03-28' OR placed IS NULL THEN date_trunc('day', placed) ELSE date_trunc('hour', placed) END", `"placed"`},
 		{"list_transform([placed], lambda x: coalesce(date_trunc('day', x), x))[1]", `"placed"`},
+		{"list_transform([{'a0': 'day', 'a1': placed}], lambda x: date_trunc('day', x['a1']))[1]", `"placed"`},
 	}
 
 	var queries, comparisons []string

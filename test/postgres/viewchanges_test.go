@@ -183,6 +183,7 @@ func TestAViewNeedsItsReadersRights(t *testing.T) {
 	for name := range strings.FieldsSeq("shared listed hidden") {
 		admin.do(fmt.Sprintf("CREATE VIEW %s AS SELECT pay FROM salaries", name))
 	}
+	admin.do("CREATE MATERIALIZED VIEW payroll AS SELECT max(pay) AS most FROM salaries")
 	auditedCluster{p, t, file}.expectOnce("admin 127.0.0.1 postgres: create view shared: ok *")
 
 	grant := func(topic string, ops ...kadm.ACLOperation) {
@@ -197,11 +198,16 @@ func TestAViewNeedsItsReadersRights(t *testing.T) {
 	ann := awaitLogin(t, p.Brokers[0], "ann", nil)
 
 	ann.expectError(`42P01 at 7: relation "salaries" does not exist (in the view shared)`, "TABLE shared")
+	ann.expectText("shared|admin", "SELECT viewname, viewowner FROM pg_views")
+	ann.expectText("shared", "SELECT relname FROM pg_class")
 	ann.expectText("42501", "TABLE listed")
 	ann.expectText("42P01", "TABLE hidden")
 	ann.expectText("42P01", "CREATE VIEW own AS TABLE salaries")
 	ann.expectText("42501", "CREATE VIEW other AS SELECT 1 AS n")
 	ann.expectText("42501", "DROP VIEW shared")
+
+	grant("payroll", kadm.OpRead)
+	redistest.Eventually(t, "the right", func() bool { return ann.text("TABLE payroll") == "7" })
 
 	grant("salaries", kadm.OpRead)
 	redistest.Eventually(t, "the right", func() bool { return ann.text("TABLE shared") == "7" })

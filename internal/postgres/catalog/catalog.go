@@ -40,7 +40,8 @@ type Session struct {
 	Database, User string
 	ProcessID      int32
 	Settings       settings.Settings
-	// ReadViews returns a reader of the views that the session sees, or nil if there are none.
+	// ReadViews returns a reader of the views that the session sees, or nil if there are none. It must be safe for
+	// concurrent use, unless the statement is ToTranslate.
 	ReadViews func(viewcatalog.Use) (*viewcatalog.Reader, error)
 }
 

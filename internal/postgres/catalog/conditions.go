@@ -16,6 +16,7 @@ type conditions struct {
 	parameters []compile.Parameter
 	properties map[reference]property
 	budget     *int // the number of conditions that may still be read
+	hasIndexes bool // pg_index has rows
 }
 
 func (p property) of(t table) string {
@@ -63,7 +64,9 @@ func (c *conditions) read(node *ast.Node) filter {
 
 var (
 	// emptyColumns are in catalogs without rows, which clients join with the columns to describe keys.
-	emptyColumns = []string{"conrelid", "confrelid", "contype", "indrelid", "indexrelid", "prrelid", "adrelid"}
+	emptyColumns = []string{"conrelid", "confrelid", "contype", "prrelid", "adrelid"}
+	// indexColumns are those by which pg_index names an index and its view.
+	indexColumns = []string{"indrelid", "indexrelid"}
 	// zeroColumns link composite types with their relations. They are 0, which is no table's OID and no type's.
 	zeroColumns = []string{"typrelid", "reltype"}
 )
@@ -83,6 +86,12 @@ func (c *conditions) comparison(node *ast.A_Expr) filter {
 	if operator == "=" && (neverEquals(subject, other) || neverEquals(other, subject)) {
 		return noTable
 	}
+	if operator == "=" && slices.Contains(indexColumns, subject.name) {
+		return c.indexed(other)
+	}
+	if operator == "=" && slices.Contains(indexColumns, other.name) {
+		return c.indexed(subject)
+	}
 
 	p := c.properties[subject]
 	values, areConstants := c.constants(node.Rexpr)
@@ -96,6 +105,17 @@ func (c *conditions) comparison(node *ast.A_Expr) filter {
 		return everyTable
 	}
 	return matching(p, operator, values)
+}
+
+// indexed returns the filter for a column that equals one of the indexColumns.
+func (c *conditions) indexed(column reference) filter {
+	switch {
+	case !c.hasIndexes:
+		return noTable
+	case c.properties[column] != tableOID:
+		return everyTable
+	}
+	return func(t table) bool { return t.hasIndexes() || t.kind() == viewIndex }
 }
 
 func neverEquals(column, other reference) bool {

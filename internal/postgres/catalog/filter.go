@@ -29,7 +29,7 @@ func allOf(filters []filter) filter {
 const maxConditions = 200
 
 // columnFilter reads the conditions of each SELECT that lists columns, and takes what it does not understand to be true.
-func columnFilter(statement Statement) filter {
+func columnFilter(statement Statement, hasIndexes bool) filter {
 	var filters []filter
 	budget := maxConditions
 	compile.Walk(statement.Tree, func(node *ast.Node) bool {
@@ -40,7 +40,7 @@ func columnFilter(statement Statement) filter {
 					filters = []filter{everyTable}
 					return false
 				}
-				c := conditions{parameters: statement.Parameters, properties: s.propertiesOf(list), budget: &budget}
+				c := conditions{parameters: statement.Parameters, properties: s.propertiesOf(list), budget: &budget, hasIndexes: hasIndexes}
 				filters = append(filters, allOf(c.readAll(slices.Concat(s.required, list.conditions))))
 			}
 		}

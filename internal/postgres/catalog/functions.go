@@ -14,7 +14,7 @@ import (
 // This file has the functions that tell about the session and the catalog.
 
 var functions = sync.OnceValue(func() map[string][]*builtin.Function {
-	return builtin.Index(slices.Concat(sessionFunctions(), objectFunctions(), privilegeFunctions(), absentFunctions()))
+	return builtin.Index(slices.Concat(sessionFunctions(), objectFunctions(), viewFunctions(), privilegeFunctions(), absentFunctions()))
 })
 
 // Functions implements builtin.Extension.
@@ -148,22 +148,13 @@ func prettySize(c *builtin.Call) (string, error) {
 	return builtin.Expand(cases+" END", c.As(c.Args[0], types.Int8).SQL), nil
 }
 
-// absentFunctions describe what korvet lacks or does not know, such as comments, indexes and sizes. All give NULL.
+// absentFunctions describe what korvet lacks or does not know, such as constraints, triggers and sizes. All give NULL.
 func absentFunctions() (entries []builtin.Entry) {
-	const signatures = `obj_description(oid) text
-		obj_description(oid, name) text
-		col_description(oid, int4) text
-		shobj_description(oid, name) text
+	const signatures = `shobj_description(oid, name) text
 		pg_get_expr(pg_node_tree, oid) text
 		pg_get_expr(pg_node_tree, oid, bool) text
 		pg_get_constraintdef(oid) text
 		pg_get_constraintdef(oid, bool) text
-		pg_get_indexdef(oid) text
-		pg_get_indexdef(oid, int4, bool) text
-		pg_get_viewdef(oid) text
-		pg_get_viewdef(oid, bool) text
-		pg_get_viewdef(text) text
-		pg_get_viewdef(text, bool) text
 		pg_get_ruledef(oid) text
 		pg_get_ruledef(oid, bool) text
 		pg_get_triggerdef(oid) text

@@ -116,7 +116,7 @@ func (r *Reading) list(system *systemRelation) (listing, error) {
 	if known, ok := r.listed[system]; ok {
 		return known, nil
 	}
-	filler, hasFiller := fillers[system.name]
+	filler, hasFiller := fillers()[system.name]
 	if !hasFiller || r.statement.Use == ToDescribe {
 		return listing{json: "'[[]]'"}, nil // One row has all of the constants.
 	}

@@ -11,13 +11,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/postgres/builtin"
 	"github.com/korvet-io/korvet/internal/postgres/settings"
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
 	"github.com/korvet-io/korvet/internal/postgres/types"
 )
 
-// This file lists the topics' tables and their columns for the system relations.
+// This file lists the tables, the views and their columns for the system relations.
 
 const (
 	systemSchema   = "pg_catalog"
@@ -54,18 +55,45 @@ var (
 	schemas      = []schema{{11, systemSchema}, liveSchema, copiedSchema, {13000, standardSchema}}
 )
 
+// table is any relation in pg_class.
 type table struct {
 	oid    uint32
 	schema schema
 	name   string
+
+	view  *views.View  // nil for a topic's table. An index has the view that it is on.
+	index *views.Index // nil unless this is an index
 }
+
+// kind is pg_class.relkind.
+type kind string
+
+const (
+	topicsTable      kind = "r"
+	plainView        kind = "v"
+	materializedView kind = "m"
+	viewIndex        kind = "i"
+)
+
+func (t table) kind() kind {
+	switch {
+	case t.view == nil:
+		return topicsTable
+	case t.index != nil:
+		return viewIndex
+	case t.view.IsMaterialized():
+		return materializedView
+	}
+	return plainView
+}
+
+func (t table) hasIndexes() bool { return t.kind() == materializedView && len(indexesOf(t.view)) > 0 }
 
 type column struct {
 	owner    *table
 	position int
 	name     string
-	typeOID  uint32
-	modifier int32
+	typ      types.Type
 }
 
 func (r *Reading) listTables() ([]table, error) {
@@ -73,7 +101,14 @@ func (r *Reading) listTables() ([]table, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the tables: %w", err)
 	}
-	return numberTables(names), nil
+	readable, err := r.readableViews()
+	return withViews(names, readable), err
+}
+
+// tablesOf returns a new list of the tables of some kinds.
+func (r *Reading) tablesOf(kinds ...kind) ([]table, error) {
+	all, err := r.tables()
+	return slices.DeleteFunc(slices.Clone(all), func(t table) bool { return !slices.Contains(kinds, t.kind()) }), err
 }
 
 // numberTables gives each live table an even OID, and its copied table the next. The OID is a hash of the name, so all
@@ -90,7 +125,7 @@ func numberTables(names []string) (tables []table) {
 		taken[pair] = true
 
 		oid := firstOID + 2*pair
-		tables = append(tables, table{oid, liveSchema, name}, table{oid + 1, copiedSchema, name})
+		tables = append(tables, table{oid: oid, schema: liveSchema, name: name}, table{oid: oid + 1, schema: copiedSchema, name: name})
 	}
 	return tables
 }
@@ -105,20 +140,20 @@ func (r *Reading) listColumns() ([]column, error) {
 	if err != nil {
 		return nil, err
 	}
-	mayShow := columnFilter(r.statement)
+	mayShow := columnFilter(r.statement, slices.ContainsFunc(all, table.hasIndexes))
 	shown := slices.DeleteFunc(slices.Clone(all), func(t table) bool { return !mayShow(t) })
 
 	if err := r.listings.Acquire(r.ctx, 1); err != nil {
 		return nil, err
 	}
 	defer r.listings.Release(1)
-	return loadColumns(r.ctx, r.source, shown)
+	return r.loadColumns(shown)
 }
 
 // loadColumns fails if none of the tables can be read. Otherwise it gives an unreadable table one column whose name is
 // the cause, so that the table neither looks empty nor hides the others.
-func loadColumns(ctx context.Context, source Source, tables []table) ([]column, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, listingTimeout, errTooManyColumns)
+func (r *Reading) loadColumns(tables []table) ([]column, error) {
+	ctx, cancel := context.WithTimeoutCause(r.ctx, listingTimeout, errTooManyColumns)
 	defer cancel()
 
 	columns := make([][]column, len(tables))
@@ -131,7 +166,7 @@ func loadColumns(ctx context.Context, source Source, tables []table) ([]column, 
 			if ctx.Err() != nil || count.Load() > maxColumns {
 				return nil
 			}
-			columns[i], failures[i] = columnsOf(ctx, source, &tables[i])
+			columns[i], failures[i] = r.columnsOf(ctx, &tables[i])
 			count.Add(int64(len(columns[i])))
 			return nil
 		})
@@ -149,23 +184,38 @@ func loadColumns(ctx context.Context, source Source, tables []table) ([]column, 
 
 	for i, err := range failures {
 		if err != nil {
-			columns[i] = []column{{&tables[i], 1, "error: " + redact.Text(err.Error()), types.Text.OID, -1}}
+			columns[i] = []column{{&tables[i], 1, "error: " + redact.Text(err.Error()), types.Text}}
 		}
 	}
 	return slices.Concat(columns...), nil
 }
 
-func columnsOf(ctx context.Context, source Source, t *table) (columns []column, _ error) {
+func (r *Reading) columnsOf(ctx context.Context, t *table) (columns []column, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, tableTimeout)
 	defer cancel()
 
-	loaded, err := source.LoadTable(ctx, t.name, t.schema == liveSchema)
+	read := r.topicColumns
+	if t.view != nil {
+		read = r.viewColumns
+	}
+	fields, err := read(ctx, t)
 	if err != nil {
 		return nil, fmt.Errorf("read the columns of %s.%s: %w", t.schema.name, t.name, err)
 	}
-	for i, field := range loaded.Columns {
-		shown := typeOf(field.Type)
-		columns = append(columns, column{t, i + 1, field.Name, shown.OID, shown.Modifier})
+
+	for i, field := range fields {
+		columns = append(columns, column{t, i + 1, field.Name, field.Type})
 	}
 	return columns, nil
+}
+
+func (r *Reading) topicColumns(ctx context.Context, t *table) (fields []types.Field, _ error) {
+	loaded, err := r.source.LoadTable(ctx, t.name, t.schema == liveSchema)
+	if err != nil {
+		return nil, err
+	}
+	for _, field := range loaded.Columns {
+		fields = append(fields, types.Field{Name: field.Name, Type: typeOf(field.Type)})
+	}
+	return fields, nil
 }

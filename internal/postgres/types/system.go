@@ -24,8 +24,8 @@ var (
 	XID      = scalar(pgtype.XIDOID, pgtype.XIDArrayOID, "xid", "xid", 4, 'U', "UINTEGER", &oidCodec)
 )
 
-// standIns has the types that take the place of some others. A result never has a domain as its type. The vectors, whose
-// indexes begin at 0, have no elements in korvet's catalogs.
+// standIns has the types that take the place of some others. A result never has a domain as its type. The vectors become
+// arrays, so their subscripts begin at 1 instead of 0.
 var standIns = map[string]Type{
 	"int2vector": Int2.Array(),
 	"oidvector":  OID.Array(),

@@ -51,6 +51,33 @@ func TestPsql(t *testing.T) {
 	}
 }
 
+func TestPsqlDescribesViews(t *testing.T) {
+	harness.PostgresClient(t, "psql")
+	w := start(t)
+	psql := func(command string) string { return run(t, "psql", "-XA", "-U", "ann", w.url(), "-c", command) }
+	psql(`CREATE VIEW far AS SELECT id, city FROM trips WHERE km > 3; COMMENT ON VIEW far IS 'Long trips';
+		CREATE MATERIALIZED VIEW cities AS SELECT city, count(*) AS trips FROM far GROUP BY city;
+		CREATE UNIQUE INDEX by_city ON cities (city); COMMENT ON COLUMN cities.trips IS 'How many'`)
+
+	for command, lines := range map[string][]string{
+		`\d`:         {"public|cities|materialized view|ann", "public|far|view|ann", "public|trips|table|ann", "(4 rows)"},
+		`\dv+`:       {"public|far|view|ann|permanent||Long trips", "(1 row)"},
+		`\dm`:        {"public|cities|materialized view|ann", "(1 row)"},
+		`\di`:        {"public|by_city|index|ann|cities", "(1 row)"},
+		`\d+ far`:    {"id|bigint||||plain|", "SELECT id, city FROM trips WHERE km > 3;"},
+		`\d+ cities`: {"trips|bigint||||plain|||How many", `    "by_city" UNIQUE, btree (city)`},
+		`\d by_city`: {"city|text|yes|city"},
+		`\sv far`:    {"SELECT id, city FROM trips WHERE km > 3"},
+	} {
+		got := psql(command)
+		for _, line := range lines {
+			if !strings.Contains(got, "\n"+line+"\n") {
+				t.Errorf("%s lacks %s:\n%s", command, line, got)
+			}
+		}
+	}
+}
+
 func TestPython(t *testing.T) {
 	python := filepath.Join(harness.PostgresClient(t, "python"), "bin", "python")
 	w := start(t)

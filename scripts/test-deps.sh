@@ -26,7 +26,7 @@ if [[ ${1:-} == full ]]; then
   GOWORK=off go mod download # test/install needs the modules that no build of korvet fetches, too
   for part in debezium rest spark; do test/readers/install.sh "$part" >/dev/null; done
   for system in flink mirrormaker; do test/ecosystem/install.sh "$system" >/dev/null; done
-  for client in psql rails python tools node java superset; do test/postgres/clients/install.sh "$client" >/dev/null; done
+  for client in psql rails python tools node java superset dbt; do test/postgres/clients/install.sh "$client" >/dev/null; done
   test/tpch/install.sh >/dev/null
   scripts/kerberos.sh >/dev/null
   scripts/deploy-tools.sh kubernetes

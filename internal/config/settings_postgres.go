@@ -13,7 +13,7 @@ type Postgres struct {
 func postgresSettings() []setting {
 	return []setting{
 		{name: "korvet.postgres.port", def: "-1", field: func(c *Config) any { return &c.Postgres.Port }, check: between(-1, 65535),
-			doc: "Port for read-only queries in [PostgreSQL's protocol](postgres.md), such as 5433. -1 turns it off, and 0 " +
+			doc: "Port for queries and views in [PostgreSQL's protocol](postgres.md), such as 5433. -1 turns it off, and 0 " +
 				"picks a free one. It has the TLS settings and the logins of the HTTP port."},
 		{name: "korvet.postgres.host", inherits: "korvet.http.host", def: LoopbackHost,
 			field: func(c *Config) any { return &c.Postgres.Host }, check: listenHost, canonical: location.Host,

@@ -32,6 +32,7 @@ func TestWritesAreToldFromColumnsWithTheirNames(t *testing.T) {
 
 // FuzzParse checks that each query is where the command says, since the positions of errors depend on that.
 func FuzzParse(f *testing.F) {
+	f.Add("SELECT 'é'; CREATE VIEW \"é\" AS SELECT 1; CREATE SCHEMA IF NOT EXISTS public; CREATE TEMP TABLE t; ALTER VIEW v; DROP")
 	f.Add("SELECT 'é;' ; /* ; */ DECLARE \"c;\" NO SCROLL CURSOR WITH HOLD FOR SELECT $2, $$;$$; FETCH FORWARD 5 IN c")
 	f.Add("SET SESSION a.b TO -1, 'x', E'\\n'; BEGIN ISOLATION LEVEL REPEATABLE READ; ROLLBACK TO s; COPY (a) FROM; SELECT $0 '")
 	f.Add("SELECT 'é'; COPY (SELECT ')') TO STDOUT (FORMAT csv, FORCE_QUOTE (a)); COPY BINARY s.t (a) TO STDOUT")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# install.sh python|tools|superset|node|java|psql|rails: brings some of PostgreSQL's clients, in the versions pinned beside
+# install.sh python|tools|superset|dbt|node|java|psql|rails: brings some of PostgreSQL's clients, in the versions pinned beside
 # it, and prints their folder. Nothing is done when they are there already. psql and rails are the system's, and have no folder.
 set -euo pipefail
 
@@ -39,11 +39,12 @@ case ${1:-} in
   python) pins=$here/python/requirements.txt install=install_python ;;
   tools) pins=$here/python/tools.txt install=install_python ;;
   superset) pins=$here/python/superset.txt install=install_python python_version=3.11 ;; # for its NumPy 1 and pandas 2.1
+  dbt) pins=$here/python/dbt.txt install=install_python python_version=3.11 ;;
   node) pins=$here/node/package-lock.json install=install_node ;;
   java) pins=$here/java/pom.xml install=install_java ;;
   psql) need psql postgresql-client; exit ;;
   rails) need_gem active_record ruby-activerecord; need_gem pg ruby-pg; exit ;;
-  *) echo "usage: install.sh python|tools|superset|node|java|psql|rails" >&2; exit 2 ;;
+  *) echo "usage: install.sh python|tools|superset|dbt|node|java|psql|rails" >&2; exit 2 ;;
 esac
 
 dir=$cache/postgres-$1-$(cat "$pins" <(echo "python $python_version") | sha256sum | cut -c1-12)

@@ -104,12 +104,18 @@ func expect(t *testing.T, got string, lines ...string) {
 // recipe returns the code below a heading of the guide, with this broker's address.
 func (w world) recipe(t *testing.T, heading string) string {
 	t.Helper()
-	guide, err := os.ReadFile("../../../docs/guides/postgres.md")
+	return strings.ReplaceAll(codeIn(t, "postgres.md", heading), "localhost:5433", w.address)
+}
+
+// codeIn returns the first code below a heading of a guide.
+func codeIn(t *testing.T, name, heading string) string {
+	t.Helper()
+	guide, err := os.ReadFile("../../../docs/guides/" + name)
 	check(t, err)
 
 	found := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```\\w+\n(.*?)\n```").FindSubmatch(guide)
 	if found == nil {
 		t.Fatalf("the guide has no recipe for %s", heading)
 	}
-	return strings.ReplaceAll(string(found[1]), "localhost:5433", w.address)
+	return string(found[1])
 }

@@ -61,7 +61,7 @@ func (c *session) sendDescription(p *portal) error {
 			return err
 		}
 		fields[i] = pgproto3.FieldDescription{
-			Name: name, DataTypeOID: column.typ.OID, DataTypeSize: column.typ.Size, TypeModifier: column.typ.Modifier,
+			Name: name, DataTypeOID: column.typ.ShownOID(), DataTypeSize: column.typ.Size, TypeModifier: column.typ.Modifier,
 		}
 		if p.resultFormats.isBinary(i) {
 			fields[i].Format = pgtype.BinaryFormatCode

@@ -113,6 +113,7 @@ func TestTheCatalogShowsViews(t *testing.T) {
 		"SELECT obj_description('big'::regclass, 'pg_class'), col_description('totals'::regclass, 2)": "Large|The order",
 		"SELECT obj_description('big'::regclass, 'pg_type'), obj_description('duck'::regclass)":       "|",
 
+		"SELECT indkey, indkey::int2[] FROM pg_index WHERE indisunique":  "2 1|{2,1}",
 		"SELECT indexdef FROM pg_indexes WHERE indexname = 'totals_key'": "CREATE UNIQUE INDEX totals_key ON public.totals USING btree (id, country)",
 		`SELECT relname, amname, indisunique, string_agg(attname, ',' ORDER BY attnum) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
 			JOIN pg_am m ON m.oid = relam JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey) GROUP BY 1, 2, 3 ORDER BY 1`: "" +

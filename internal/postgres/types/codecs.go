@@ -24,6 +24,8 @@ type codec struct {
 // AppendText appends the text form of a cell that is not NULL.
 func (t *Type) AppendText(dst, cell []byte, zone *time.Location) ([]byte, error) {
 	switch {
+	case t.IsVector:
+		return appendTextVector(dst, cell), nil
 	case t.Element != nil:
 		return appendTextArray(dst, cell, t.Element, zone)
 	case t.Fields != nil:

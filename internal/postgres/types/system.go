@@ -2,6 +2,7 @@ package types
 
 import (
 	"bytes"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -27,13 +28,34 @@ var (
 // standIns has the types that take the place of some others. A result never has a domain as its type. The vectors become
 // arrays, so their subscripts begin at 1 instead of 0.
 var standIns = map[string]Type{
-	"int2vector": Int2.Array(),
+	"int2vector": int2Vector(),
 	"oidvector":  OID.Array(),
 
 	"information_schema.cardinal_number": Int4,
 	"information_schema.character_data":  Varchar,
 	"information_schema.sql_identifier":  Name,
 	"information_schema.yes_or_no":       Varchar,
+}
+
+func int2Vector() Type {
+	t := Int2.Array()
+	t.IsVector = true
+	return t
+}
+
+// ShownOID returns the OID by which a result describes the type.
+func (t Type) ShownOID() uint32 {
+	const int2VectorOID = 22
+	if t.IsVector {
+		return int2VectorOID
+	}
+	return t.OID
+}
+
+// appendTextVector separates the numbers in an array's cell by spaces.
+func appendTextVector(dst, cell []byte) []byte {
+	numbers := bytes.FieldsFunc(cell, func(r rune) bool { return strings.ContainsRune(`[]",`, r) })
+	return append(dst, bytes.Join(numbers, []byte(" "))...)
 }
 
 func reference(oid, arrayOID uint32, name string) Type {

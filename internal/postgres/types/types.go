@@ -22,6 +22,8 @@ type Type struct {
 
 	Decimal Decimal // of a numeric
 	Fields  []Field // of a record
+	// IsVector marks an array that clients get as an int2vector. A cast makes it a plain array.
+	IsVector bool
 
 	duckDB string // see DuckDB
 	codec  *codec // nil for an array

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -51,13 +53,15 @@ func TestPsql(t *testing.T) {
 	}
 }
 
+const someViews = `CREATE VIEW far AS SELECT id, city FROM trips WHERE km > 3; COMMENT ON VIEW far IS 'Long trips';
+	CREATE MATERIALIZED VIEW cities AS SELECT city, count(*) AS trips FROM far GROUP BY city;
+	CREATE UNIQUE INDEX by_city ON cities (city); COMMENT ON COLUMN cities.trips IS 'How many'`
+
 func TestPsqlDescribesViews(t *testing.T) {
 	harness.PostgresClient(t, "psql")
 	w := start(t)
 	psql := func(command string) string { return run(t, "psql", "-XA", "-U", "ann", w.url(), "-c", command) }
-	psql(`CREATE VIEW far AS SELECT id, city FROM trips WHERE km > 3; COMMENT ON VIEW far IS 'Long trips';
-		CREATE MATERIALIZED VIEW cities AS SELECT city, count(*) AS trips FROM far GROUP BY city;
-		CREATE UNIQUE INDEX by_city ON cities (city); COMMENT ON COLUMN cities.trips IS 'How many'`)
+	psql(someViews)
 
 	for command, lines := range map[string][]string{
 		`\d`:         {"public|cities|materialized view|ann", "public|far|view|ann", "public|trips|table|ann", "(4 rows)"},
@@ -76,6 +80,21 @@ func TestPsqlDescribesViews(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestSQLAlchemyReflectsViews(t *testing.T) {
+	python := filepath.Join(harness.PostgresClient(t, "python"), "bin", "python")
+	w := start(t)
+	conn, err := pgconn.Connect(t.Context(), w.url())
+	check(t, err)
+	defer conn.Close(t.Context())
+	check(t, conn.Exec(t.Context(), someViews).Close())
+
+	expect(t, run(t, python, source(t, "python/views.py"), w.url()),
+		"['trips', 'zones'] ['far'] ['cities']",
+		"SELECT id, city FROM trips WHERE km > 3;",
+		"[('city', 'TEXT', None), ('trips', 'BIGINT', 'How many')]",
+		"[('by_city', ['city'], True)]")
 }
 
 func TestPython(t *testing.T) {

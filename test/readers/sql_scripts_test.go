@@ -59,7 +59,7 @@ func TestSQLInScripts(t *testing.T) {
 		t.Errorf("the next file ran after an error, with status %d: %s", status, out)
 	}
 
-	s.expectFailure(1, "CREATE TEMP VIEW", "sql", "CREATE VIEW v AS FROM trips")
+	s.expectFailure(1, "CREATE TEMP VIEW", "sql", "CREATE VIEW korvet.v AS FROM trips")
 	s.expectFailure(1, "korvet.trips,", "sql", "DELETE FROM trips")
 
 	s.expectCSV("w\nNULL\n", "", "SELECT write_log('careful', level := 'warning') AS w")

@@ -122,13 +122,13 @@ func (b *backfills) waitsFor(r *http.Request, table *backfill.Table) bool {
 
 // readsOnlyThePresent reports whether the statements are known, and may get a version that is newer than their transaction.
 func (b *backfills) readsOnlyThePresent() bool {
-	script, complete := b.sent.script()
+	script, complete := b.sent.scriptWithViews()
 	return complete && !script.ReadsHistory()
 }
 
 // mayRead guesses whether the statements read one of some columns of a requested table.
 func (b *backfills) mayRead(r *http.Request, columns []string) bool {
-	script, complete := b.sent.script()
+	script, complete := b.sent.scriptWithViews()
 	isNamed := script.Mentions(path.Base(r.URL.Path))
 	return slices.ContainsFunc(columns, func(name string) bool {
 		return !complete || (isNamed && (script.NamesColumn(name) || script.ReadsAllColumns()))

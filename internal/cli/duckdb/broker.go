@@ -31,7 +31,7 @@ func (c *Catalog) CheckQueryAPI(ctx context.Context) error {
 	defer cancel()
 
 	var status struct{ Reason string }
-	err := c.callQueryAPI(ctx, http.MethodGet, nil, &status)
+	err := c.callAPI(ctx, http.MethodGet, queryPath, nil, &status)
 	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusNotFound {
 		return errors.New("its console is off")
 	}
@@ -41,8 +41,8 @@ func (c *Catalog) CheckQueryAPI(ctx context.Context) error {
 	return err
 }
 
-func (c *Catalog) callQueryAPI(ctx context.Context, method string, body []byte, answer any) error {
-	request, err := http.NewRequestWithContext(ctx, method, c.root().String()+queryPath, bytes.NewReader(body))
+func (c *Catalog) callAPI(ctx context.Context, method, path string, body []byte, answer any) error {
+	request, err := http.NewRequestWithContext(ctx, method, c.root().String()+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,14 @@ func (s *Session) RunOnBroker(ctx context.Context) error {
 			"written as in its query API")
 	}
 
-	statements := script.Statements()
+	if err := s.queryBrokerInOrder(ctx, script.Statements()); err != nil {
+		return err
+	}
+	s.noteBrokersZone(ctx, script)
+	return nil
+}
+
+func (s *Session) queryBrokerInOrder(ctx context.Context, statements []string) error {
 	for i, query := range statements {
 		err := s.queryBroker(ctx, query)
 		if err != nil && len(statements) > 1 {
@@ -89,9 +96,24 @@ func (s *Session) RunOnBroker(ctx context.Context) error {
 			return err
 		}
 	}
-
-	s.noteBrokersZone(ctx, script)
 	return nil
+}
+
+// query sends a request to the query API.
+func (c *Catalog) query(ctx context.Context, request map[string]any) (*result.Table, error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return nil, err
+	}
+
+	var table result.Table
+	err = c.callAPI(ctx, http.MethodPost, queryPath, body, &table)
+	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Message != "" {
+		return nil, errors.New(refusal.Message)
+	} else if err != nil {
+		return nil, fmt.Errorf("run the query on the broker: %w", err)
+	}
+	return &table, nil
 }
 
 func (s *Session) queryBroker(ctx context.Context, query string) error {
@@ -100,20 +122,12 @@ func (s *Session) queryBroker(ctx context.Context, query string) error {
 	if forPerson {
 		request["max_rows"] = terminalRows
 	}
-	body, err := json.Marshal(request)
+	table, err := s.Catalog.query(ctx, request)
 	if err != nil {
 		return err
 	}
 
-	var table result.Table
-	err = s.Catalog.callQueryAPI(ctx, http.MethodPost, body, &table)
-	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Message != "" {
-		return errors.New(refusal.Message)
-	} else if err != nil {
-		return fmt.Errorf("run the query on the broker: %w", err)
-	}
-
-	if err := s.printResult(&table); err != nil {
+	if err := s.printResult(table); err != nil {
 		return fmt.Errorf("print result: %w", err)
 	}
 	for _, warning := range table.Warnings {

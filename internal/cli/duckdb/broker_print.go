@@ -15,6 +15,9 @@ import (
 
 // printResult prints a result of the broker's query API.
 func (s *Session) printResult(table *result.Table) error {
+	if len(table.Columns) == 0 { // as after CREATE VIEW
+		return nil
+	}
 	if !s.OutIsTerminal {
 		return writeResult(s.Out, table, s.Format)
 	}

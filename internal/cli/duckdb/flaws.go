@@ -40,9 +40,10 @@ func (j *judge) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 
 	statements := j.sent.running()
-	current, _ := j.sent.script()
+	current, _ := j.sent.scriptWithViews()
 	if len(statements) > 0 {
-		current = sqltext.Read(statements[len(statements)-1])
+		text := statements[len(statements)-1]
+		current = withDefinitions(j.sent.views.namedIn(sqltext.Read(text)), text)
 	}
 	check := flaws.NewCheck(current)
 	if err := check.Add(r.URL.Path, body); err != nil {
@@ -88,17 +89,13 @@ func (j *judge) plan(r *http.Request, check *flaws.Check, statements []string) [
 	current := statements[len(statements)-1]
 
 	// The session's own views and macros are defined again. If one fails, so does the plan of a statement that uses it.
-	var definitions string
-	for _, statement := range statements[:len(statements)-1] {
-		if sqltext.Read(statement).DefinesNames() {
-			definitions += statement + "\n;\n"
-		}
-	}
-	j.addOtherTables(r, check, sqltext.Read(definitions+current))
+	definitions := j.sent.definitions(statements)
+	stored := j.sent.views.namedIn(sqltext.Read(definitions + current))
+	j.addOtherTables(r, check, withDefinitions(stored, definitions+current))
 
 	s := j.session
 	script := "SET enable_external_access = false; CREATE TEMP MACRO korvet_text(x) AS x; " +
-		check.StandIns(sqltext.CatalogAlias(s.copiedNamespace()), s.Namespace) + "\n" + definitions +
+		check.StandIns(sqltext.CatalogAlias(s.copiedNamespace()), s.Namespace) + "\n" + j.sent.views.standIns(stored) + definitions +
 		fmt.Sprintf("SELECT %s;\n", lineage.PlanExpression(sqltext.Read(current).ForPlanning()))
 	return s.lastLineOf(r.Context(), script)
 }

@@ -20,7 +20,7 @@ func (s *Session) Prompts() bool { return s.Query == "" && len(s.Files) == 0 && 
 
 // connectInput decodes a script as it arrives, and sends a failure to unreadable. Input beside a query is data, and stays
 // as it is.
-func (s *Session) connectInput(cmd *exec.Cmd, sent *transcript, unreadable chan<- error) error {
+func (s *Session) connectInput(cmd *exec.Cmd, sent *transcript, dispatch *dispatcher, unreadable chan<- error) error {
 	if s.Query != "" || s.Prompts() {
 		cmd.Stdin = s.In
 		return nil
@@ -31,7 +31,7 @@ func (s *Session) connectInput(cmd *exec.Cmd, sent *transcript, unreadable chan<
 		return err
 	}
 	go func() { // It may outlive DuckDB, because reading standard input cannot be interrupted.
-		err := s.sendScripts(withoutNUL{pipe}, sent)
+		err := s.sendInput(pipe, sent, dispatch)
 		hasExited := errors.Is(err, syscall.EPIPE) || errors.Is(err, os.ErrClosed)
 		if err != nil && !hasExited {
 			unreadable <- fmt.Errorf("read statements: %w", err)
@@ -41,6 +41,19 @@ func (s *Session) connectInput(cmd *exec.Cmd, sent *transcript, unreadable chan<
 		_ = pipe.Close()
 	}()
 	return nil
+}
+
+// sendInput takes nil for dispatch if all statements are for DuckDB.
+func (s *Session) sendInput(duckDB io.Writer, sent *transcript, dispatch *dispatcher) error {
+	if dispatch == nil {
+		return s.sendScripts(withoutNUL{duckDB}, sent)
+	}
+
+	dispatch.duckDB = duckDB
+	if err := s.sendScripts(withoutNUL{dispatch}, sent); err != nil {
+		return err
+	}
+	return dispatch.finish()
 }
 
 func (s *Session) sendScripts(out io.Writer, sent *transcript) error {

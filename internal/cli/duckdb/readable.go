@@ -23,6 +23,10 @@ To search keys and values, or to read them as JSON, write decode(key) and decode
 Live tables have no time travel: use AT only on the copied tables.
 `
 
+// viewsAdvice follows promptAdvice if the broker can store views.
+const viewsAdvice = `To store, change or list views, give the statement as an argument: korvet sql 'CREATE VIEW ...'
+`
+
 // showsText reports whether BLOBs in results are decoded. The other outputs are read by programs, and must not change.
 func (s *Session) showsText() bool {
 	return s.Format == Spreadsheet || (s.Format == "" && s.OutIsTerminal)

@@ -51,15 +51,17 @@ func startRelay(
 	complete := &deletes{
 		namespace: keys.session.copiedNamespace(), sent: keys.sent, began: began, warn: r.reportOnce, next: catalogs,
 	}
+	checked := &viewCheck{sent: keys.sent, warn: r.reportOnce, next: complete}
 	r.backfills = &backfills{
 		session: keys.session, sent: keys.sent, loaded: r.reportLoadedTable, warn: r.reportOnce,
 		began: began, deadlines: map[string]time.Time{},
-		next: &judge{session: keys.session, sent: keys.sent, warn: r.reportOnce, next: complete},
+		next: &judge{session: keys.session, sent: keys.sent, warn: r.reportOnce, next: checked},
 	}
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
 	mux := http.NewServeMux()
-	mux.Handle("/", r.requireToken(r.refuseMisleading(r.serveViews(r.catalogProxy(c, quiet)))))
+	catalog := r.refuseMisleading(r.serveViews(r.catalogProxy(c, quiet)))
+	mux.Handle("/", r.requireToken(keys.session.serveEmptyNamespace(catalog)))
 	mux.Handle(endpoint.Files, requireSignature(r.fileProxy(c, quiet)))
 
 	port.Serve(&http.Server{Handler: mux, ErrorLog: quiet})

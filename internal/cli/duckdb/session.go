@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -58,8 +59,33 @@ type Session struct {
 }
 
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
-func (s *Session) Run() (status int, err error) {
-	sent := &transcript{text: []byte(s.Query), partial: s.Prompts()}
+func (s *Session) Run(ctx context.Context) (status int, _ error) {
+	views := s.findViews(ctx)
+	if views == nil {
+		return s.runDuckDB(nil)
+	}
+
+	forBroker, err := s.countForBroker(views.script)
+	switch statements := views.script.Statements(); {
+	case err != nil:
+		return 0, err
+	case s.Query == "" || forBroker == 0:
+		return s.runDuckDB(views)
+	case forBroker == len(statements) && s.Format == "":
+		return 0, s.queryBrokerInOrder(ctx, statements)
+	case standardInput.MatchString(s.Query):
+		return 0, errors.New("a query cannot both read standard input and have statements about views: run those by themselves")
+	}
+
+	// Only a script can wait for the broker between its statements.
+	s.Files = []io.Reader{strings.NewReader(s.Query)}
+	s.Query = ""
+	s.Bail = true
+	return s.runDuckDB(views)
+}
+
+func (s *Session) runDuckDB(views *storedViews) (status int, err error) {
+	sent := &transcript{text: []byte(s.Query), partial: s.Prompts(), views: views}
 	if script, _ := sent.script(); len(script.Statements()) != 1 {
 		sent.log, err = newQueryLog()
 		if err != nil {
@@ -69,7 +95,7 @@ func (s *Session) Run() (status int, err error) {
 	}
 
 	keys := &writeKeys{session: s, sent: sent}
-	tables := &hints.Tables{Namespace: s.copiedNamespace(), Script: sent.script, ZoneNote: s.zoneNote}
+	tables := &hints.Tables{Namespace: s.copiedNamespace(), Script: sent.scriptWithViews, ZoneNote: s.zoneNote}
 	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, tables, keys)
 	if err != nil {
 		return 0, err
@@ -96,6 +122,13 @@ func (s *Session) runOnce(ctx context.Context, relay *relay, sent *transcript, k
 	schemas := []string{s.Namespace, s.copiedNamespace()}
 	setup += relay.backfills.views.Statements(sqltext.CatalogAlias(s.copiedNamespace()), schemas)
 
+	files := &viewFiles{}
+	defer files.remove()
+	defineViews, err := sent.views.command(files, placement{searchesViews: true, awaitsBackfill: relay.backfills.views.Len() > 0})
+	if err != nil {
+		return 0, err
+	}
+
 	initFile, err := s.quietInitFile()
 	if err != nil {
 		return 0, err
@@ -107,18 +140,27 @@ func (s *Session) runOnce(ctx context.Context, relay *relay, sent *transcript, k
 		cmd.ExtraFiles = append(cmd.ExtraFiles, initFile)
 		cmd.Args = append(cmd.Args, quietStart()...)
 	}
+	var startLog string
 	if log := sent.log; log != nil {
 		cmd.ExtraFiles = append(cmd.ExtraFiles, log.file)
-		setup += log.setting(len(cmd.ExtraFiles))
+		startLog = log.setting(len(cmd.ExtraFiles))
 	}
-	cmd.Args = append(cmd.Args, s.arguments(proxyLogin+setup)...)
+	cmd.Args = append(cmd.Args, s.arguments(proxyLogin+setup, defineViews, startLog)...)
 	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.Token}) // A variable's last value counts.
 	cmd.WaitDelay = exitPatience
-	return s.runCommand(cmd, relay, sent, keys)
+
+	dispatch, err := s.newDispatcher(ctx, cmd, sent.views, files)
+	if err != nil {
+		return 0, err
+	}
+	if dispatch != nil {
+		defer dispatch.turns.close()
+	}
+	return s.runCommand(cmd, relay, sent, keys, dispatch)
 }
 
 // runCommand connects DuckDB's input and output, runs it, and explains a failure.
-func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript, keys *writeKeys) (int, error) {
+func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript, keys *writeKeys, dispatch *dispatcher) (int, error) {
 	cmd.Stderr = s.Err
 	finishOutput := s.connectOutput(cmd)
 
@@ -127,10 +169,13 @@ func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript, keys
 		cmd.Stderr = io.MultiWriter(&printed, s.Err)
 	} else if s.showsText() {
 		_, _ = io.WriteString(s.Err, promptAdvice)
+		if sent.views != nil {
+			_, _ = io.WriteString(s.Err, viewsAdvice)
+		}
 	}
 
 	unreadable := make(chan error, 1)
-	if err := s.connectInput(cmd, sent, unreadable); err != nil {
+	if err := s.connectInput(cmd, sent, dispatch, unreadable); err != nil {
 		return 0, err
 	}
 

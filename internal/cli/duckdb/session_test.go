@@ -102,7 +102,7 @@ func runScript(t *testing.T, s Session, script string) (out string, status int) 
 	s.Catalog, s.Out = newCatalog(t, ""), &printed
 	s.In = cmp.Or(s.In, io.Reader(strings.NewReader("")))
 	s.Err = io.Discard
-	status, err := s.Run()
+	status, err := s.Run(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,9 +18,13 @@ const tokenVariable = "KORVET_SQL_TOKEN"
 // the end of the rows, and exit with 0.
 const wholeResults = "SET streaming_buffer_size = '1TB'; "
 
-// arguments returns DuckDB's options, which it processes in order.
-func (s *Session) arguments(setup string) []string {
-	args := []string{"-cmd", setup}
+// arguments returns DuckDB's options, which it processes in order. It leaves out empty commands.
+func (s *Session) arguments(commands ...string) (args []string) {
+	for _, command := range commands {
+		if command != "" {
+			args = append(args, "-cmd", command)
+		}
+	}
 	if !s.printsToTerminal() {
 		args = append(args, "-cmd", ".highlight off") // DuckDB colours DESCRIBE and .tables even in a pipe.
 	}

@@ -3,9 +3,11 @@ package duckdb
 import (
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/korvet-io/korvet/internal/query/sqltext"
+	"github.com/korvet-io/korvet/internal/query/viewexport"
 )
 
 // maxScriptBytes bounds the statements that korvet itself reads. DuckDB takes any amount.
@@ -13,7 +15,8 @@ const maxScriptBytes = 1 << 20
 
 // transcript keeps the statements that DuckDB has been sent. It is safe for concurrent use.
 type transcript struct {
-	log *queryLog // nil for a single query
+	log   *queryLog // nil for a single query
+	views *storedViews
 
 	mu      sync.Mutex
 	text    []byte
@@ -41,6 +44,39 @@ func (t *transcript) script() (_ sqltext.Script, complete bool) {
 		t.partial = t.partial || t.read.RunsOthers()
 	}
 	return *t.read, !t.partial
+}
+
+// scriptWithViews is script, after the definitions of the stored views that it names.
+func (t *transcript) scriptWithViews() (_ sqltext.Script, complete bool) {
+	script, complete := t.script()
+	named := t.views.namedIn(script)
+	if len(named) == 0 {
+		return script, complete
+	}
+	return withDefinitions(named, strings.Join(script.Statements(), betweenFiles)), complete
+}
+
+// runningViews returns the stored views that may make DuckDB load a table now.
+func (t *transcript) runningViews() []viewexport.Definition {
+	statements := t.running()
+	if len(statements) > 0 && !sqltext.Read(statements[len(statements)-1]).Mentions("execute") {
+		return t.views.namedIn(sqltext.Read(t.definitions(statements) + statements[len(statements)-1]))
+	}
+
+	if script, complete := t.script(); complete {
+		return t.views.namedIn(script)
+	}
+	return t.views.all()
+}
+
+// definitions returns the session's own views and macros, from before the last of some statements.
+func (t *transcript) definitions(statements []string) (text string) {
+	for _, statement := range statements[:len(statements)-1] {
+		if sqltext.Read(statement).DefinesNames() && !t.views.hasRunOnBroker(statement) {
+			text += statement + betweenFiles
+		}
+	}
+	return text
 }
 
 // running returns the statements up to the one that DuckDB is binding, if the table that it loads now serves no other. It

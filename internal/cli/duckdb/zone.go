@@ -30,6 +30,15 @@ func (s *Session) zoneNote() string {
 		"for another, begin with SET TimeZone = 'UTC'; or set the variable TZ", found[1])
 }
 
+// zoneName returns the time zone in which DuckDB starts.
+func (s *Session) zoneName() string {
+	found := printedZone.FindStringSubmatch(ask(s.Program, s.Vars, zoneQuery))
+	if found == nil {
+		return "UTC"
+	}
+	return found[1]
+}
+
 // noteBrokersZone names UTC if the broker has run queries that depend on the zone, and this machine has another.
 func (s *Session) noteBrokersZone(ctx context.Context, script sqltext.Script) {
 	if _, offset := time.Now().Zone(); offset == 0 {

@@ -52,10 +52,14 @@ or --file, DuckDB prompts for statements or reads them from standard input. The 
 It uses the duckdb in PATH, or the one from 'korvet duckdb install' if the first is missing, too old or lacks its
 extensions. Without either, the broker runs the queries.
 
+Queries can use the cluster's views. The statements about those, such as CREATE VIEW, CREATE MATERIALIZED VIEW and
+SHOW VIEWS, run on the broker, and work everywhere but at the prompt. CREATE TEMP VIEW lasts for one run.
+
 For S3, DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION
 and $AWS_ENDPOINT_URL. Without keys, or for a directory that you cannot read, the broker serves the files, read-only.
 A DELETE prefers your own key to a vended one, and also takes it from korvet.yml.`,
 		Example: `  korvet sql 'SELECT city, count(*) FROM trips GROUP BY city'
+  korvet sql "CREATE VIEW long_trips AS FROM trips WHERE km > 100"
   korvet sql --profile production --spreadsheet --file report.sql > report.csv`,
 		Args: oneQuery,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd.Context(), e, args) },
@@ -188,7 +192,7 @@ func (f *sqlFlags) runSession(ctx context.Context, e *process.Env, session duckd
 
 	session.Explain = func(table string) string { return f.explainMissing(context.WithoutCancel(ctx), e, table) }
 	session.ConfiguredStore = func(location string) objstore.S3 { return configuredStore(e, location) }
-	status, err := session.Run()
+	status, err := session.Run(ctx)
 	if err == nil && status != 0 {
 		return ChildStatus(status)
 	}

@@ -79,25 +79,11 @@ func (e *Engine) LoadTable(ctx context.Context, name string, isLive bool) (*Tabl
 		return nil, failure(kindOfStatus(response.status), "%s", catalogrelay.ErrorMessage(response.Bytes()))
 	}
 
-	t.Stored, t.Columns, err = shownColumns(response.Bytes())
+	t.Stored, t.Columns, err = backfill.ShownColumns(response.Bytes())
 	if err != nil {
 		return nil, failure(Failed, "%v", err)
 	}
 	return t, nil
-}
-
-// shownColumns takes the catalog's response to the loading of a table.
-func shownColumns(response []byte) (*catalogrelay.Table, []iceberg.NestedField, error) {
-	stored, err := catalogrelay.ParseTable(response)
-	if err != nil {
-		return nil, nil, err
-	}
-
-	awaiting, err := backfill.Parse(response)
-	if awaiting != nil {
-		return stored, awaiting.Fields(), nil
-	}
-	return stored, stored.Schema.Fields(), err
 }
 
 // checkColumns refuses a loaded table that differs from the one that the translation was written for.
@@ -110,7 +96,7 @@ func (v *visit) checkColumns(urlPath string, response *heldResponse) error {
 		return nil
 	}
 
-	stored, columns, err := shownColumns(response.Bytes())
+	stored, columns, err := backfill.ShownColumns(response.Bytes())
 	if err != nil {
 		return err
 	}

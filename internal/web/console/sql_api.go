@@ -36,11 +36,12 @@ type sqlStatus struct {
 }
 
 type sqlRequest struct {
-	Query   string    `json:"query" doc:"One query in DuckDB's SQL."`
-	Params  sqlParams `json:"params" doc:"An array of values for ? and $1, or an object of values for $name."`
-	Format  string    `json:"format" doc:"json (the default), csv, spreadsheet for CSV without formulas, or parquet."`
-	MaxRows *int      `json:"max_rows" doc:"Allows the result to be cut off after that many rows, or at the broker's limits."`
-	Stream  bool      `json:"stream" doc:"Sends even a small CSV result while it is computed. Parquet is always streamed."`
+	Query   string        `json:"query" doc:"One query in DuckDB's SQL, or one statement about views."`
+	Dialect views.Dialect `json:"dialect" doc:"Of the query in a CREATE VIEW: duckdb (the default) or postgresql."`
+	Params  sqlParams     `json:"params" doc:"An array of values for ? and $1, or an object of values for $name."`
+	Format  string        `json:"format" doc:"json (the default), csv, spreadsheet for CSV without formulas, or parquet."`
+	MaxRows *int          `json:"max_rows" doc:"Allows the result to be cut off after that many rows, or at the broker's limits."`
+	Stream  bool          `json:"stream" doc:"Sends even a small CSV result while it is computed. Parquet is always streamed."`
 }
 
 // sqlParams keeps the text of the parameters, so that their numbers stay exact.
@@ -53,6 +54,8 @@ func (r *sqlRequest) validate() error {
 	switch {
 	case !slices.Contains([]string{"", "json", "csv", "spreadsheet", "parquet"}, r.Format):
 		return invalid("format must be json, csv, spreadsheet or parquet")
+	case !slices.Contains([]views.Dialect{"", views.DuckDB, views.PostgreSQL}, r.Dialect):
+		return invalid("dialect must be duckdb or postgresql")
 	case r.MaxRows != nil && *r.MaxRows < 1:
 		return invalid("max_rows must be at least 1")
 	case r.isStream() && r.isJSON():
@@ -105,9 +108,11 @@ func runSQL(q *request) error {
 	// A query may outlast the server's write timeout. Setting a deadline fails only if the client is gone.
 	_ = http.NewResponseController(q.w).SetWriteDeadline(time.Time{})
 
-	table, err := q.Views.Execute(q.ctx, body.Query, views.DuckDB)
+	table, err := q.Views.Execute(q.ctx, body.Query, cmp.Or(body.Dialect, views.DuckDB))
 	if table != nil {
 		q.deliver(table, body.Format)
+	} else if err == nil && body.Dialect == views.PostgreSQL {
+		return invalid("only a statement about views can have the dialect postgresql: send queries to the PostgreSQL port")
 	} else if err == nil {
 		query := engine.Query{Text: body.Query, Parameters: body.Params.RawMessage}
 		if body.MaxRows != nil {

@@ -30,6 +30,7 @@ type overview struct {
 	Durability *durability.Report `json:"durability"`
 	Largest    []largeTopic       `json:"largest_topics,omitempty" doc:"What fills the Redis primaries that are full."`
 	Advice     []layoutAdvice     `json:"layout_advice,omitempty" doc:"Topics that would cost Redis less in the batch layout."`
+	Troubled   []string           `json:"troubled_views,omitempty" doc:"The caller's materialized views that fail or are overdue."`
 	Workers    []worker           `json:"workers"`
 	Buckets    int                `json:"buckets"`
 	Unassigned int                `json:"unassigned_buckets" doc:"Buckets of topics that no worker holds."`
@@ -126,10 +127,11 @@ func getCluster(q *request) (*overview, error) {
 			o.Redis[i] = redisShard{shard, used, limit, q.warning(err)}
 		})
 	}
-	var workersErr, durabilityErr, adviceErr error
+	var workersErr, durabilityErr, adviceErr, viewsErr error
 	running.Go(func() { workersErr = o.addWorkers(ctx, q) })
 	running.Go(func() { o.Durability, durabilityErr = readDurability(ctx, q) })
 	running.Go(func() { o.Advice, adviceErr = readLayoutAdvice(ctx, q) })
+	running.Go(func() { o.Troubled, viewsErr = troubledViews(ctx, q) })
 	o.addBrokers(q)
 	o.Largest = largestTopics(q.Full(), q.access)
 	running.Wait()
@@ -139,7 +141,7 @@ func getCluster(q *request) (*overview, error) {
 	if q.Storage.Tier == nil {
 		o.Capacity = capacityOf(o.Redis)
 	}
-	o.Warning = q.warning(cmp.Or(workersErr, durabilityErr, adviceErr))
+	o.Warning = q.warning(cmp.Or(workersErr, durabilityErr, adviceErr, viewsErr))
 	return o, nil
 }
 

@@ -578,6 +578,7 @@ components:
         tables: {description: Those that the caller may list., type: integer}
         topics: {description: 'Those that the caller may list, including internal ones.', type: integer}
         traffic: {description: 'All brokers together, a point every 2 seconds, oldest first.', items: {$ref: '#/components/schemas/TrafficPoint'}, type: array}
+        troubled_views: {description: The caller's materialized views that fail or are overdue., items: {type: string}, type: array}
         unassigned_buckets: {description: Buckets of topics that no worker holds., type: integer}
         warning: {type: string}
         workers: {items: {$ref: '#/components/schemas/Worker'}, type: array}
@@ -806,10 +807,11 @@ components:
       type: object
     SqlRequest:
       properties:
+        dialect: {description: 'Of the query in a CREATE VIEW: duckdb (the default) or postgresql.', type: string}
         format: {description: 'json (the default), csv, spreadsheet for CSV without formulas, or parquet.', type: string}
         max_rows: {description: 'Allows the result to be cut off after that many rows, or at the broker''s limits.', nullable: true, type: integer}
         params: {description: 'An array of values for ? and $1, or an object of values for $name.', oneOf: [{items: {}, type: array}, {type: object}]}
-        query: {description: One query in DuckDB's SQL., type: string}
+        query: {description: 'One query in DuckDB''s SQL, or one statement about views.', type: string}
         stream: {description: Sends even a small CSV result while it is computed. Parquet is always streamed., type: boolean}
       type: object
     SqlStatus:
@@ -909,6 +911,9 @@ components:
         bytes_out_per_second: {type: number}
         records_per_second: {description: Produced., type: number}
       type: object
+    TimeTime:
+      properties: {}
+      type: object
     TopicChange:
       properties:
         append_configs: {additionalProperties: {type: string}, description: Adds entries to the lists of settings. Only for an existing topic., nullable: true, type: object}
@@ -960,6 +965,7 @@ components:
       properties:
         bytes: {description: 'Of all tiers. Only in the list, and only if known.', format: int64, nullable: true, type: integer}
         internal: {type: boolean}
+        materialized_view: {description: Only the view of this name writes to the topic., type: boolean}
         partitions: {type: integer}
         policy: {allOf: [{$ref: '#/components/schemas/TopicPolicy'}], description: Absent without DESCRIBE_CONFIGS.}
         table: {type: string}
@@ -1051,6 +1057,75 @@ components:
       properties:
         iterations: {type: integer}
         mechanism: {type: string}
+      type: object
+    ViewList:
+      properties:
+        views: {items: {$ref: '#/components/schemas/ViewcatalogDescription'}, type: array}
+      type: object
+    ViewcatalogDescription:
+      properties:
+        column_names: {description: Replace the names of the query's first columns., items: {type: string}, type: array}
+        comment: {type: string}
+        dialect: {description: duckdb or postgresql., type: string}
+        materialized: {allOf: [{$ref: '#/components/schemas/ViewcatalogState'}], description: Absent for a plain view.}
+        name: {type: string}
+        owner: {description: Has made the last change. A materialized view runs with this user's rights., type: string}
+        query: {type: string}
+        uses: {description: The live tables and the views that the query names., items: {type: string}, type: array}
+      type: object
+    ViewcatalogState:
+      properties:
+        age_ms: {description: Since the view was last known to equal its query. Null if it never was., format: int64, nullable: true, type: integer}
+        broker: {description: Has reported last. Null if none has., nullable: true, type: integer}
+        columns: {description: Empty until the first refresh., items: {$ref: '#/components/schemas/ViewsColumn'}, type: array}
+        error: {description: Why the last refresh has failed., type: string}
+        final_periods: {description: 'Are no longer computed, because some of their source rows have expired.', format: int64, type: integer}
+        gauges: {items: {type: string}, type: array}
+        key: {description: Empty if the whole row is the key., items: {type: string}, type: array}
+        late_records: {description: 'Have come for final periods, and are not in the view.', format: int64, type: integer}
+        method: {description: 'What a refresh computes, and why.', type: string}
+        overdue: {type: boolean}
+        refresh_ms: {format: int64, type: integer}
+        refreshed_at: {allOf: [{$ref: '#/components/schemas/TimeTime'}], description: When its query last ran.}
+        rows: {format: int64, type: integer}
+        took_ms: {format: int64, type: integer}
+      type: object
+    ViewexportDefinition:
+      properties:
+        error: {description: Why the caller cannot read the view now., type: string}
+        name: {type: string}
+        sql: {description: A query in DuckDB's dialect that names no other view., type: string}
+        tables: {description: The live tables that the query may name without a schema., items: {type: string}, type: array}
+        volatile: {description: 'The query has the present time, or another passing value, as a constant.', type: boolean}
+        warnings: {items: {type: string}, type: array}
+        written_for: {description: The query holds only while these tables keep their columns., items: {$ref: '#/components/schemas/ViewexportTableColumns'}, type: array}
+      type: object
+    ViewexportReadable:
+      properties:
+        compiled: {description: 'Has a part in PostgreSQL''s dialect, and so holds only for one time zone.', type: boolean}
+        name: {type: string}
+      type: object
+    ViewexportRequest:
+      properties:
+        names: {description: The views to define. Other names are ignored., items: {type: string}, type: array}
+        time_zone: {description: In which the views of PostgreSQL's dialect compute. UTC by default., type: string}
+        wait: {description: 'Waits for a materialized view that is getting its first rows, as a query does.', type: boolean}
+      type: object
+    ViewexportResponse:
+      properties:
+        definitions: {items: {$ref: '#/components/schemas/ViewexportDefinition'}, type: array}
+        readable: {description: All views that the caller may read., items: {$ref: '#/components/schemas/ViewexportReadable'}, type: array}
+      type: object
+    ViewexportTableColumns:
+      properties:
+        digest: {type: string}
+        name: {type: string}
+        namespace: {type: string}
+      type: object
+    ViewsColumn:
+      properties:
+        name: {type: string}
+        type: {type: string}
       type: object
     Worker:
       properties:
@@ -1333,7 +1408,7 @@ paths:
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ResultTable'}}, application/vnd.apache.parquet: {schema: {format: binary, type: string}}, text/csv: {schema: {type: string}}}, description: The result., headers: {Korvet-Truncated: {description: 'With CSV: whether it is cut off.', schema: {type: boolean}}, Korvet-Warning: {description: 'With CSV and Parquet: one for each warning.', schema: {type: string}}}}
         default: {$ref: '#/components/responses/Error'}
-      summary: Run one read-only query on the tables; closing the connection stops it
+      summary: Run one query on the tables, or one statement about views; closing the connection stops it
   /sql/queries:
     get:
       operationId: listQueries
@@ -1351,6 +1426,18 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ResultRunning'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: Stop one of those queries
+  /sql/views:
+    post:
+      operationId: exportViews
+      parameters: []
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/ViewexportRequest'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ViewexportResponse'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The caller's views as queries for another DuckDB, as korvet sql needs them
   /subjects:
     get:
       operationId: listSubjects
@@ -1784,6 +1871,32 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ChangedUser'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: Replace a user's password
+  /views:
+    get:
+      operationId: listViews
+      parameters: []
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ViewList'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The views that the caller may describe; POST /sql creates, changes and drops them
+  /views/{view}:
+    get:
+      operationId: getView
+      parameters:
+        - {in: path, name: view, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ViewcatalogDescription'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: One view, with the age and the last error of a materialized one
+  /views/{view}/columns:
+    get:
+      operationId: getViewColumns
+      parameters:
+        - {in: path, name: view, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TableColumns'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The columns of a view, with DuckDB's types
 security:
   - {}
   - basic: []

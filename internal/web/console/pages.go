@@ -36,6 +36,8 @@ func pages() []page {
 		{"/groups/{group}", "group", "Groups", returning(groupPage)},
 		{"/tables", "tables", "Tables", returning(listTables)},
 		{"/tables/{topic}", "table", "Tables", returning(tablePage)},
+		{"/views", "views", "Views", returning(viewsPage)},
+		{"/views/{view}", "view", "Views", returning(viewPage)},
 		{"/sql", "sql", "SQL", returning(sqlPage)},
 		{"/sql/queries", "queries", "SQL", returning(listQueries)},
 		{"/brokers", "brokers", "Brokers", returning(listBrokers)},
@@ -71,7 +73,7 @@ type view struct {
 	access                        acl.Access
 }
 
-// Can reports whether the user may perform an action on the page's topic, group or subject. It only decides which
+// Can reports whether the user may perform an action on the page's topic, view, group or subject. It only decides which
 // controls are shown.
 func (v view) Can(action string) bool {
 	resource := acl.Topic
@@ -112,7 +114,7 @@ func (c *Console) newView(r *http.Request, name, section string) view {
 func (c *Console) servePage(p page) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		v := c.newView(r, p.name, p.section)
-		v.Title = cmp.Or(r.PathValue("topic"), groupName(r), nameInPath(r, "subject"), p.section)
+		v.Title = cmp.Or(r.PathValue("topic"), r.PathValue("view"), groupName(r), nameInPath(r, "subject"), p.section)
 		data, err := c.run(w, r, operation{run: func(q *request) (any, error) {
 			v.access = q.access
 			return p.run(q)

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -8,13 +9,16 @@ import (
 
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// sqlSource is a topic that the caller may read, and that has a table or can get one from the caller.
+// sqlSource is a topic that the caller may read, and that has a table or can get one from the caller. It can also be a
+// view that the caller may read, whose name is then both Topic and Table.
 type sqlSource struct {
-	Topic string `json:"topic"`
-	Table string `json:"table"` // empty if it has none
+	Topic  string `json:"topic"`
+	Table  string `json:"table"` // empty if it has none
+	IsView bool   `json:"view,omitempty"`
 }
 
 type sqlCatalog struct {
@@ -35,14 +39,21 @@ func sqlPage(q *request) (*sqlCatalog, error) {
 	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
 	defer cancel()
 	mayRead := func(topic string) bool { return q.access.Allows(acl.Read, acl.Topic, topic) }
-	page.Warning = q.warning(q.Live.Sync(ctx, "", mayRead))
+	syncErr := q.Live.Sync(ctx, "", mayRead)
+	set, viewsErr := q.Views.Views(q.ctx, viewcatalog.Draft{})
+	page.Warning = q.warning(cmp.Or(syncErr, viewsErr))
 
 	sources := []sqlSource{}
+	for name := range set {
+		if mayRead(name) {
+			sources = append(sources, sqlSource{Topic: name, Table: name, IsView: true})
+		}
+	}
 	for _, t := range q.Metadata.Topics.All() {
 		table, hasTable := q.Metadata.Tables.TableOf(t.ID)
 		mayCreate := !t.Internal() && q.access.Allows(acl.AlterConfigs, acl.Topic, t.Name)
-		if mayRead(t.Name) && (hasTable || mayCreate) {
-			sources = append(sources, sqlSource{t.Name, table.Name})
+		if mayRead(t.Name) && (hasTable || mayCreate) && !t.Config.MaterializedView {
+			sources = append(sources, sqlSource{Topic: t.Name, Table: table.Name})
 		}
 	}
 	slices.SortFunc(sources, func(a, b sqlSource) int { return strings.Compare(a.Topic, b.Topic) })

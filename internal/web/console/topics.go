@@ -24,6 +24,7 @@ type topicSummary struct {
 	Partitions int32        `json:"partitions"`
 	Internal   bool         `json:"internal"`
 	Table      string       `json:"table,omitempty"`
+	IsView     bool         `json:"materialized_view,omitempty" doc:"Only the view of this name writes to the topic."`
 	Policy     *topicPolicy `json:"policy,omitempty" doc:"Absent without DESCRIBE_CONFIGS."`
 	Totals     *topicTotals `json:"totals,omitempty" doc:"Absent if not all partitions were measured."`
 	Bytes      *int64       `json:"bytes,omitempty" doc:"Of all tiers. Only in the list, and only if known."`
@@ -62,7 +63,7 @@ func totalsOf(topic *metadata.Topic, usage []inspect.Usage) *topicTotals {
 func (q *request) summarize(t *metadata.Topic, usage []inspect.Usage) topicSummary {
 	table, _ := q.Metadata.Tables.TableOf(t.ID)
 	s := topicSummary{Name: t.Name, Partitions: t.Partitions, Internal: t.Internal(), Table: table.Name,
-		Totals: totalsOf(t, usage)}
+		IsView: t.Config.MaterializedView, Totals: totalsOf(t, usage)}
 	if q.access.Allows(acl.DescribeConfigs, acl.Topic, t.Name) {
 		c := &t.Config
 		s.Policy = &topicPolicy{c.Layout.String(), c.StorageCompression, c.Compact, c.RetentionMs, c.Overflowed}

@@ -4,6 +4,7 @@ import { count, element, fieldsOf, find, openDialog, optionalNumber, pairs } fro
 import { recordForms } from "./produce.js";
 import { schemaActions } from "./schemas.js";
 import { securityActions } from "./security.js";
+import { viewActions } from "./views.js";
 
 /** @import {Int64} from "./api.js" */
 /** @typedef {{topic: string, partition: number, current_offset: Int64 | null, new_offset: Int64, note?: string}} NewOffset */
@@ -22,6 +23,7 @@ function previewRow({ topic, partition, current_offset: current, new_offset: nex
 const actions = {
   ...securityActions,
   ...schemaActions,
+  ...viewActions,
   async logIn(path, { user, password }) {
     await call("POST", path, { user, password });
     const next = new URLSearchParams(location.search).get("next") ?? "/";

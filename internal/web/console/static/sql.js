@@ -1,6 +1,7 @@
 // The SQL page. Only a click or a key starts a query, never the address, which another site can choose.
 import { ApiError, askForLogin, call, explain, isTemporary, sleep } from "./api.js";
-import { button, element, find, visible } from "./dom.js";
+import { button, element, find, openDialog, visible } from "./dom.js";
+import { reloadSources } from "./sql_catalog.js";
 import { Editor } from "./sql_editor.js";
 import { readLink, writeLink } from "./sql_link.js";
 import { openRecent, remember } from "./sql_recent.js";
@@ -16,6 +17,8 @@ const shareButton = find("#share", HTMLButtonElement);
 const refresh = find("#refresh", HTMLSelectElement);
 const problem = find("#problem", HTMLElement);
 const linkNotes = find("#link-notes", HTMLElement);
+const done = find("#done", HTMLElement);
+const viewKind = find("#save-view [name=kind]", HTMLSelectElement);
 
 /**
  * The editor's text when the user last ran a query, and the part of it that was sent.
@@ -34,7 +37,8 @@ const runner = new Runner({
   onError: showError,
   onResult(result) {
     problem.replaceChildren();
-    showResult(result, runner.state === "refreshing");
+    if (result.columns.length > 0) showResult(result, runner.state === "refreshing");
+    else showDone(result.warnings ?? []);
   },
 });
 
@@ -62,6 +66,7 @@ function run() {
 
   problem.replaceChildren();
   linkNotes.replaceChildren();
+  done.replaceChildren();
   editor.clearError();
   remember(target.query);
   saveLink();
@@ -112,11 +117,33 @@ function showError(error) {
   }
 }
 
+/**
+ * Confirms a statement about views.
+ * @param {string[]} notes
+ */
+async function showDone(notes) {
+  dropResult();
+  done.textContent = ["The statement has run.", ...notes.map(sentence)].join("\n");
+  await reloadSources().catch(() => {}); // The list is only a help, and the next visit corrects it.
+  listSources(actions);
+}
+
+function enableViewOptions() {
+  for (const input of document.querySelectorAll("#save-view .fields input")) input.toggleAttribute("disabled", viewKind.value === "VIEW");
+}
+
+function offerToSave() {
+  openDialog("save-view", { query: editor.target.query });
+  enableViewOptions();
+  if (!editor.target.query.trim()) find("#save-view .error", HTMLElement).textContent = "Write a query first.";
+}
+
 async function openLink() {
   clearTimeout(linkTimer);
   runner.reset();
   dropResult();
   problem.replaceChildren();
+  done.replaceChildren();
 
   const before = editor.text;
   const link = await readLink();
@@ -170,6 +197,8 @@ stopButton.onclick = () => {
 };
 downloadButton.onclick = () => download(runner);
 shareButton.onclick = share;
+viewKind.onchange = enableViewOptions;
+document.getElementById("save")?.addEventListener("click", offerToSave);
 refresh.onchange = () => {
   runner.refreshEvery(Number(refresh.value));
   saveLink();

@@ -1,10 +1,10 @@
-// The tables that the user may read, their columns, and example queries for them.
-import { call } from "./api.js";
+// The tables and views that the user may read, their columns, and example queries for them.
+import { call, fromScript, urlOf } from "./api.js";
 import { find } from "./dom.js";
 import { identifier } from "./sql_dialect.js";
 
 /**
- * @typedef {{topic: string, table: string}} Source
+ * @typedef {{topic: string, table: string, view?: boolean}} Source
  * @typedef {{name: string, type: string, full_type?: string, role?: string}} Column
  * @typedef {{columns: Column[], prefix: string, warning?: string}} Schema
  * @typedef {{title: string, query: string, chart: string}} Example
@@ -17,32 +17,41 @@ const maxExampleColumns = 12;
 const { dataset } = find("#sql", HTMLElement);
 
 /** @type {Source[]} */
-export const sources = JSON.parse(dataset.sources ?? "[]");
-export const tables = sources.filter((source) => source.table);
+export let sources = JSON.parse(dataset.sources ?? "[]");
+export let tables = sources.filter((source) => source.table);
 export const namespaces = [`${dataset.namespace}`, `${dataset.namespace}_live`];
 
 /** @type {Map<string, Promise<Schema>>} */
 const schemas = new Map();
 
+/** Reads the list again, after a statement has changed a view. */
+export async function reloadSources() {
+  const response = await fetch(urlOf("/sql"), { headers: fromScript });
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  sources = JSON.parse(find("#sql", HTMLElement, page).dataset.sources ?? "[]");
+  tables = sources.filter((source) => source.table);
+  schemas.clear();
+}
+
 /**
  * Returns a table's columns, with those of the records' fields before Kafka's.
  * @param {Source} source
  */
-export function schemaOf({ topic }) {
+export function schemaOf({ topic, view }) {
   const cached = schemas.get(topic);
   if (cached) return cached;
 
-  const loading = loadSchema(topic);
+  const loading = loadSchema(`/${view ? "views" : "tables"}/${topic}/columns`);
   const forget = () => schemas.delete(topic);
   schemas.set(topic, loading);
   loading.then(() => setTimeout(forget, schemaLifetime), forget);
   return loading;
 }
 
-/** @param {string} topic */
-async function loadSchema(topic) {
+/** @param {string} path */
+async function loadSchema(path) {
   /** @type {Schema} */
-  const schema = await (await call("GET", `/tables/${topic}/columns`)).json();
+  const schema = await (await call("GET", path)).json();
   schema.columns.sort((a, b) => Number(!a.role) - Number(!b.role));
   return schema;
 }
@@ -54,8 +63,11 @@ async function loadSchema(topic) {
  */
 export async function examplesOf(source) {
   const from = `FROM ${identifier(source.table)}`;
+  const someRows = `SELECT *\n${from}\nLIMIT 100`;
+  if (source.view) return [{ title: "Some rows", query: someRows, chart: "" }];
+
   const schema = await schemaOf(source).catch(() => null); // Running the query tells the user what is wrong.
-  if (!schema?.columns.length) return [{ title: "Some records", query: `SELECT *\n${from}\nLIMIT 100`, chart: "" }];
+  if (!schema?.columns.length) return [{ title: "Some records", query: someRows, chart: "" }];
 
   const [time, key, value] = ["timestamp", "key", "value"].map((name) => identifier(schema.prefix + name));
   const fields = schema.columns.filter((column) => column.role);

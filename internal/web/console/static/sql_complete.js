@@ -1,4 +1,4 @@
-// Completes keywords, tables, and the columns of the tables that a query names.
+// Completes keywords, tables and views, and the columns of the tables that a query names.
 import { ifNotIn, keywordCompletionSource, schemaCompletionSource } from "./codemirror.js";
 import { visible } from "./dom.js";
 import { namespaces, schemaOf, tables } from "./sql_catalog.js";
@@ -11,7 +11,7 @@ const maxTablesPerQuery = 8;
 /** @type {(name: string, detail: string, boost?: number) => Completion} */
 const option = (name, detail, boost) => ({ label: name, apply: identifier(name), detail, boost });
 
-const tableOptions = tables.map(({ table }) => option(table, "table"));
+const tableOptions = () => tables.map(({ table, view }) => option(table, view ? "view" : "table"));
 
 /**
  * Returns the columns of the tables in a query, by the name under which it has them.
@@ -46,7 +46,7 @@ function escaped(completion) {
 async function completeNames(context) {
   const expectsTable = context.matchBefore(/\b(from|join|describe|summarize)\s+(\w+\.)?\w*/i);
   const word = context.matchBefore(/\w*/);
-  if (expectsTable && word) return word.text || context.explicit ? { from: word.from, options: tableOptions, validFor: /^\w*$/ } : null;
+  if (expectsTable && word) return word.text || context.explicit ? { from: word.from, options: tableOptions(), validFor: /^\w*$/ } : null;
 
   // Until the query names a table, those that are open in the list stand in.
   const query = context.state.doc.toString();
@@ -54,7 +54,9 @@ async function completeNames(context) {
   const columns = await columnsIn(/\bfrom\b/i.test(query) ? query : open.join(" "));
   const schema = { ...Object.fromEntries(namespaces.map((name) => [name, columns])), ...columns };
   const initial = word?.text.charAt(0).toLowerCase() ?? "";
-  const someTables = tableOptions.filter(({ label }) => label.startsWith(initial)).slice(0, 1000); // Adding them takes quadratic time.
+  const someTables = tableOptions()
+    .filter(({ label }) => label.startsWith(initial))
+    .slice(0, 1000); // Adding them takes quadratic time.
   const result = await schemaCompletionSource({ dialect, schema, tables: [...someTables, ...Object.values(columns).flat()] })(context);
   return result && { ...result, options: result.options.map(escaped) };
 }

@@ -82,7 +82,7 @@ export class Runner {
       const result = await (await call("POST", "/sql", { query: this.query, max_rows: maxRows }, signal)).json();
       signal.throwIfAborted();
       this.#listener.onResult(result);
-      this.#enter("waiting");
+      this.#enter(result.columns.length > 0 ? "waiting" : "idle"); // A statement without a result has changed something.
     } catch (error) {
       if (signal.aborted) return;
       this.#listener.onError(error);

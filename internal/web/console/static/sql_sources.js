@@ -33,7 +33,7 @@ async function columnsOf(source, actions) {
  */
 function tableEntry(source, actions) {
   const name = element("summary", "", source.table);
-  name.title = `The table of the topic ${source.topic}`;
+  name.title = source.view ? `The view ${source.table}` : `The table of the topic ${source.topic}`;
   const columns = element("div", "", element("p", "", "Reading…"));
   const details = element("details", "", name, columns);
   details.dataset.table = source.table;
@@ -70,11 +70,13 @@ export function listSources(actions) {
   const show = () => {
     const text = filter.value.trim().toLowerCase();
     const matches = sources.filter(({ topic, table }) => topic.toLowerCase().includes(text) || table.includes(text));
-    const withTable = matches.filter(({ table }) => table);
+    const withTable = matches.filter(({ table, view }) => table && !view);
+    const views = matches.filter(({ view }) => view);
     const without = matches.filter(({ table }) => !table);
 
     list.replaceChildren(...firstEntries(withTable, (source) => tableEntry(source, actions)));
     if (withTable.length === 0) list.append(element("p", "", text ? "No table matches." : "No tables yet."));
+    if (views.length > 0) list.append(element("h3", "", "Views"), ...firstEntries(views, (source) => tableEntry(source, actions)));
     if (without.length > 0) list.append(element("h3", "", "Topics without a table"), ...firstEntries(without, topicEntry));
   };
   filter.oninput = show;
@@ -89,7 +91,7 @@ export function listSources(actions) {
 export async function suggest(query, actions) {
   const box = find("#examples", HTMLElement);
   const words = new Set(query.toLowerCase().match(/\w+/g));
-  const source = tables.find(({ table }) => words.has(table)) ?? tables.at(0);
+  const source = tables.find(({ table }) => words.has(table)) ?? tables.find(({ view }) => !view) ?? tables.at(0);
   if (!source) {
     const link = element("a", "", "Open a topic");
     link.setAttribute("href", urlOf("/topics"));

@@ -203,6 +203,15 @@ groups:
           description: Run korvet tables describe, which gives the choices.
           runbook: korvet docs runbooks/KorvetTableMisfits
           runbook_url: http://localhost:8080/docs/runbooks/KorvetTableMisfits
+      - alert: KorvetViewOverdue
+        expr: max by (view) (korvet_view_overdue) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The materialized view {{ $labels.view }} is out of date."
+          description: Run SHOW VIEWS, which gives its age and its last error.
+          runbook: korvet docs runbooks/KorvetViewOverdue
+          runbook_url: http://localhost:8080/docs/runbooks/KorvetViewOverdue
       - alert: KorvetClockSkew
         expr: abs(korvet_redis_clock_skew_seconds) > 30
         for: 5m

@@ -29,6 +29,18 @@ tests:
         exp_samples:
           - {labels: '{topic="orders"}', value: 1}
       - {expr: 'ALERTS{alertname="KorvetTableMisfits"}', eval_time: 17m, exp_samples: []}
+  - name: a view that two brokers report as overdue raises one alert, and a short delay none
+    interval: 1m
+    input_series:
+      - {series: 'korvet_view_overdue{instance="a",view="revenue"}', values: 0x4 1x9 0x10}
+      - {series: 'korvet_view_overdue{instance="b",view="revenue"}', values: 0x4 1x9 0x10}
+      - {series: 'korvet_view_overdue{instance="a",view="clicks"}', values: 0x9 1x2 0x10}
+    promql_expr_test:
+      - expr: count by (view) (ALERTS{alertstate="firing",alertname="KorvetViewOverdue"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{view="revenue"}', value: 1}
+      - {expr: 'ALERTS{alertname="KorvetViewOverdue"}', eval_time: 17m, exp_samples: []}
   - name: a replicated cluster loses one machine, then its primary, and continues after a possible loss
     interval: 1m
     input_series:

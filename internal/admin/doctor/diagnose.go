@@ -91,6 +91,7 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.missingStore,
 		d.opened(openRedis, d.capacity),
 		d.opened(openRedis, d.tables),
+		d.connected(d.materializedViews),
 		d.opened(d.openStorage, d.lostRecords),
 		d.ignoredSnapshot,
 		d.opened(d.openStorage, d.recovery),

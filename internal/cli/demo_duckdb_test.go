@@ -47,6 +47,7 @@ func TestDemoRunsDuringADownloadAndQueriesOnceDuckDBIsThere(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitChangingResult(t, r)
+	r.says("rollup: events_per_minute ")
 }
 
 func TestDemoOfAClusterShowsTheQuery(t *testing.T) {

@@ -17,7 +17,7 @@ func TestGettingStarted(t *testing.T) {
 	run := runner(t, startWithDuckDB(t, settings...))
 
 	steps := regexp.MustCompile("(?s)```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?").FindAllStringSubmatch(page, -1)
-	if len(steps) != 5 {
+	if len(steps) != 6 {
 		t.Fatalf("the page has %d blocks of commands", len(steps))
 	}
 	for _, step := range steps[1:] {

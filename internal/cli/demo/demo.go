@@ -120,6 +120,7 @@ func Run(ctx context.Context, o Options) (int64, error) {
 	}
 	if o.Endpoints.Catalog != "" {
 		r.query = newLiveQuery(o.Endpoints.HTTP)
+		r.query.hasRollup = true
 		running.Go(func() { r.query.run(ctx, o.Install, func() bool { return r.acked.Load() > 0 }) })
 	}
 	running.Go(func() { r.show(ctx) })

@@ -29,6 +29,8 @@ type Installer func(ctx context.Context, progress func(status string)) error
 // liveQuery repeats shownQuery through the SQL API. It is safe for concurrent use.
 type liveQuery struct {
 	brokers []string // their HTTP addresses; it moves on to the next when one fails
+	// hasRollup adds a materialized view, once the query works. It must be set before run.
+	hasRollup bool
 
 	mu     sync.Mutex
 	result queryResult
@@ -40,6 +42,8 @@ type queryResult struct {
 	rows   [][2]string // of the last success
 	took   time.Duration
 	note   string // why there are no rows, or why they are old
+
+	minutes [][2]string // of the rollup, the oldest first
 }
 
 func newLiveQuery(brokers ...string) *liveQuery {
@@ -70,7 +74,11 @@ func (q *liveQuery) run(ctx context.Context, install Installer, hasRecords func(
 		}
 
 		began := time.Now()
-		err := q.refresh(ctx, q.brokers[failures%len(q.brokers)])
+		broker := q.brokers[failures%len(q.brokers)]
+		err := q.refresh(ctx, broker)
+		if err == nil && q.hasRollup {
+			q.refreshRollup(ctx, broker)
+		}
 		pause = max(queryPause, 2*time.Since(began)) // A large table leaves most of the time to the traffic.
 
 		if errors.Is(err, errSQLOff) {
@@ -86,38 +94,50 @@ func (q *liveQuery) run(ctx context.Context, install Installer, hasRecords func(
 var errSQLOff = errors.New("SQL is off")
 
 func (q *liveQuery) refresh(ctx context.Context, broker string) error {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-	defer cancel()
-	body, _ := json.Marshal(map[string]any{"query": shownQuery, "max_rows": shownRows}) // These always encode.
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+broker+"/api/v1/sql", bytes.NewReader(body))
+	answer, err := runSQL(ctx, broker, shownQuery)
 	if err != nil {
 		return err
+	}
+
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	took := time.Duration(answer.ElapsedMs) * time.Millisecond
+	q.result = queryResult{broker: broker, rows: answer.Rows, took: took, minutes: q.result.minutes}
+	return nil
+}
+
+// sqlAnswer is a response of the SQL API with two columns of text.
+type sqlAnswer struct {
+	Rows      [][2]string
+	ElapsedMs int64 `json:"elapsed_ms"`
+	Error     struct{ Message string }
+}
+
+// runSQL returns up to shownRows rows.
+func runSQL(ctx context.Context, broker, statement string) (answer sqlAnswer, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	body, _ := json.Marshal(map[string]any{"query": statement, "max_rows": shownRows}) // These always encode.
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+broker+"/api/v1/sql", bytes.NewReader(body))
+	if err != nil {
+		return answer, err
 	}
 	request.Header.Set("Content-Type", "application/json")
 
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return fmt.Errorf("%s does not answer", broker)
+		return answer, fmt.Errorf("%s does not answer", broker)
 	}
 	defer func() { _ = response.Body.Close() }()
 
-	var answer struct {
-		Rows      [][2]string
-		ElapsedMs int64 `json:"elapsed_ms"`
-		Error     struct{ Message string }
-	}
 	err = json.NewDecoder(response.Body).Decode(&answer)
 	switch {
 	case response.StatusCode == http.StatusNotImplemented:
-		return fmt.Errorf("%w: %s", errSQLOff, answer.Error.Message)
+		return answer, fmt.Errorf("%w: %s", errSQLOff, answer.Error.Message)
 	case response.StatusCode != http.StatusOK:
-		return errors.New(cmp.Or(answer.Error.Message, response.Status))
+		return answer, errors.New(cmp.Or(answer.Error.Message, response.Status))
 	case err != nil:
-		return fmt.Errorf("read the result: %w", err)
+		return sqlAnswer{}, fmt.Errorf("read the result: %w", err)
 	}
-
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.result = queryResult{broker: broker, rows: answer.Rows, took: time.Duration(answer.ElapsedMs) * time.Millisecond}
-	return nil
+	return answer, nil
 }

@@ -66,7 +66,7 @@ func wrap(text string, width int) (lines []string) {
 }
 
 // queryPrinter prints a plain line whenever the result changes.
-type queryPrinter struct{ printed string }
+type queryPrinter struct{ printed, rollup string }
 
 func (p *queryPrinter) print(out io.Writer, r queryResult) {
 	words := strings.Fields(r.note)
@@ -79,5 +79,9 @@ func (p *queryPrinter) print(out io.Writer, r queryResult) {
 	if line := strings.Join(words, " "); line != p.printed {
 		fmt.Fprintln(out, "sql:", line)
 		p.printed = line
+	}
+	if rollup := r.rollupText(); rollup != "" && rollup != p.rollup {
+		fmt.Fprintln(out, "rollup:", rollup)
+		p.rollup = rollup
 	}
 }

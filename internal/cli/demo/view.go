@@ -66,7 +66,11 @@ func lines(p Endpoints, s Sample, rows int) []string {
 	free := rows - len(top) - tierLines - len(footer)
 	query := []string{""}
 	if p.Catalog != "" {
-		query = slices.Concat(query, s.query.lines(), []string{""})
+		var rollup string // It takes the place of a blank line, so that the rest of the view stays put.
+		if text := s.query.rollupText(); text != "" {
+			rollup = "  rollup " + text
+		}
+		query = slices.Concat(query, s.query.lines(), []string{rollup})
 		free -= queryHeight + 1
 	}
 	free-- // for the blank line after the group

@@ -29,6 +29,7 @@ type options struct {
 	QueryTables      []string        `json:"query_tables"`
 	QueryEngines     []string        `json:"query_engines"`
 	SQLRecords       int             `json:"sql_records"`
+	ViewRecords      int             `json:"view_records"`
 	SQLScale         float64         `json:"sql_scale"`
 	RestartRecords   int             `json:"restart_records"`
 	QuietFor         time.Duration   `json:"quiet_for"`
@@ -78,12 +79,12 @@ var (
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
 		"latency", "share", "http", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
-		"queries", "lookups", "sql", "postgres", "steady",
+		"queries", "lookups", "sql", "postgres", "views", "steady",
 	}, trafficMeasures...)
 	// onceMeasures have rounds of their own, and are not taken in every scenario.
 	onceMeasures = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "share", "http", "kcat", "worker", "storage", "tier",
-		"table", "restart", "overflow", "queries", "lookups", "sql", "postgres", "steady",
+		"table", "restart", "overflow", "queries", "lookups", "sql", "postgres", "views", "steady",
 	}, trafficMeasures...)
 )
 
@@ -226,6 +227,7 @@ func defineQueryFlags(flags *flag.FlagSet, o *options, l *lists) {
 	flags.StringVar(&l.queryTables, "query-tables", strings.Join(queryTableKinds, ","), "tables of the queries measure")
 	flags.StringVar(&l.queryEngines, "query-engines", strings.Join(queryEngines, ","), "engines of the queries measure")
 	flags.IntVar(&o.SQLRecords, "sql-records", 10_000_000, "rows of the large table in the measures sql and postgres")
+	flags.IntVar(&o.ViewRecords, "view-records", 100_000_000, "rows of the long history in the measure views")
 	flags.Float64Var(&o.SQLScale, "sql-scale", 1, "TPC-H's scale factor in the measures sql and postgres")
 	flags.BoolVar(&o.keepTables, "keep-tables", false, "keep the tables of the queries measure, and print their folder")
 }

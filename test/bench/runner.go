@@ -231,6 +231,9 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runPostgres(ctx); err != nil {
 		return err
 	}
+	if err := r.runViews(ctx); err != nil {
+		return err
+	}
 	if err := r.runSteady(ctx); err != nil {
 		return err
 	}

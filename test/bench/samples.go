@@ -164,6 +164,7 @@ var metrics = slices.Concat(
 	lookupMetrics,
 	sqlMetrics,
 	postgresMetrics,
+	viewMetrics,
 	steadyMetrics(),
 	tableMetrics(),
 	queryMetrics,

@@ -98,6 +98,7 @@ func judge(s *samples) []target {
 	j.lookups()
 	j.sql()
 	j.postgres()
+	j.views()
 	j.steady()
 	j.compressing()
 	j.machines()

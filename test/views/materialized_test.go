@@ -109,6 +109,7 @@ func TestAMaterializedViewHasItsQuerysValues(t *testing.T) {
 		"AS SELECT [DATE 'infinity'] AS days":                           "the column days has a time outside",
 		"AS SELECT INTERVAL 1 DAY AS wait":                              "tables have no intervals",
 		"AS SELECT (1, 2) AS pair":                                      "need names",
+		"AS SELECT {'a.b': 1} AS s":                                     "give the field another name",
 		`AS SELECT 1 AS "a.b"`:                                          "give it another name with AS",
 		"WITH (key = 'n') AS SELECT n // 2 AS n FROM range(3) t(n)":     "several rows have the key 0",
 		"WITH (key = 'm') AS SELECT 1 AS n":                             `no column "m"`,

@@ -107,6 +107,14 @@ func CheckColumnName(name, prefix string) error {
 	return nil
 }
 
+// CheckFieldName is CheckColumnName for a field of a struct.
+func CheckFieldName(name string) error {
+	if name == "" || name == "null" || ownName(name) != name {
+		return fmt.Errorf("the field name %q is empty or null, or has a dot, a quote, a backslash or an unprintable character", name)
+	}
+	return nil
+}
+
 // hasReservedPrefix reports whether the column is named like value_offset, because its field's own name was reserved.
 func (c *Column) hasReservedPrefix() bool {
 	showsField := c.Field != "" && (c.Role == Primary || c.Role == Empty)

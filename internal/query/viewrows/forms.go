@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
 	"github.com/korvet-io/korvet/internal/query/sqltext"
 	"github.com/korvet-io/korvet/internal/query/sqltype"
 )
@@ -150,6 +151,9 @@ func (e encoder) fields(fields []sqltype.Type, value string, depth int) (form, e
 	for i, field := range fields {
 		if field.Field == "" {
 			return form{}, errors.New("a struct's fields need names, as in {'x': 1, 'y': 2}")
+		}
+		if err := typedcolumns.CheckFieldName(field.Field); err != nil {
+			return form{}, fmt.Errorf("%w: give the field another name", err)
 		}
 		f, err := e.form(field, fmt.Sprintf("struct_extract_at(%s, %d)", value, i+1), depth)
 		if err != nil {

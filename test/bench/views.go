@@ -60,7 +60,7 @@ func (j *targetSet) views() {
 
 		j.add(system+": from a record to a view's consumer, p99", figure("delay.p99")/1000, 2, false, "s")
 		j.add(system+": CPU of a rollup's refresh, with the long history", figure("refresh.long")/figure("refresh.short"), 2, false, "of the short")
-		j.add(system+": CPU that 100 idle views add", figure("idle.with")-figure("idle.without"), 2, false, "% of a core")
+		j.add(system+": CPU that 100 idle views add", 100*(figure("idle.with")-figure("idle.without")), 2, false, "% of a core")
 	}
 }
 
@@ -177,7 +177,7 @@ func (m *viewMeasurement) idle(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		m.add(step.metric, 100*seconds/idleViewsFor.Seconds())
+		m.add(step.metric, seconds/idleViewsFor.Seconds())
 	}
 	return nil
 }

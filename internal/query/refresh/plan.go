@@ -115,9 +115,8 @@ func (j *job) makePlan(ctx context.Context, earlier *plan) (*plan, error) {
 	}
 
 	analysis, err := periods.Analyse(serialized)
-	if err != nil { // Nothing is known, not even which changes matter.
-		p.isVolatile = true
-		return p, nil
+	if err != nil {
+		return nil, invalid("the query cannot be materialized, because DuckDB does not show what it reads: %v", err)
 	}
 	p.isVolatile = p.isVolatile || analysis.IsVolatile
 	if err := j.checkScans(analysis); err != nil {

@@ -1,6 +1,7 @@
 package refresh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
@@ -32,22 +33,14 @@ func (t *task) refresh(ctx context.Context, began time.Time) error {
 	}
 	defer t.turns.Release(1)
 
-	j.plan, err = j.makePlan(pinned, t.plan)
-	if err == nil {
-		err = j.checkFinalSources()
-	}
-	if err != nil {
+	if err := t.adoptPlan(pinned, j); err != nil {
 		return err
 	}
-	if j.plan != t.plan {
-		t.plan = j.plan
-		t.memory = nil
-	}
-
 	pinned, err = t.openTopic(pinned, j)
 	if err != nil {
 		return err
 	}
+
 	mayHaveChanged, err := t.update(pinned, j, began)
 	if err != nil || !mayHaveChanged {
 		return err
@@ -55,8 +48,26 @@ func (t *task) refresh(ctx context.Context, began time.Time) error {
 	return t.updateGauges(ctx, j)
 }
 
-// openTopic fences the view's earlier refreshers, and then pins its table.
-func (t *task) openTopic(ctx context.Context, j *job) (_ context.Context, err error) {
+// adoptPlan gives a job its plan. With a new one, the task's memory no longer holds.
+func (t *task) adoptPlan(ctx context.Context, j *job) (err error) {
+	j.plan, err = j.makePlan(ctx, t.plan)
+	if err != nil {
+		return err
+	}
+
+	if j.plan != t.plan {
+		t.plan = j.plan
+		t.memory = nil
+	}
+	return j.checkFinalSources()
+}
+
+// errTakenOver ends a refresh that has just fenced the view's earlier refreshers. One of those may have committed newer rows
+// since the sources were read, so the refresh begins again, and the topic never goes back in time.
+var errTakenOver = errors.New("the view's topic has been replaced again")
+
+// openTopic pins the view's table, if the task holds its transactional id. Otherwise it takes that, and returns errTakenOver.
+func (t *task) openTopic(ctx context.Context, j *job) (context.Context, error) {
 	topic, err := j.ensureTopic(ctx)
 	if err != nil {
 		return ctx, err
@@ -65,9 +76,7 @@ func (t *task) openTopic(ctx context.Context, j *job) (_ context.Context, err er
 	if t.writer == nil || !t.writer.suits(topic) {
 		t.forget()
 		t.writer, err = t.newWriter(ctx, topic)
-		if err != nil {
-			return ctx, err
-		}
+		return ctx, cmp.Or(err, errTakenOver)
 	}
 
 	j.own, ctx, err = j.pin(ctx, t.name)

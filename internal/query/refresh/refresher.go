@@ -5,8 +5,8 @@
 //
 //   - The topic is the only record of progress. What a broker remembers only saves work, and is dropped after any failure,
 //     takeover or change of a Redis server. So a full, rewound or lost Redis leaves nothing to repair.
-//   - A broker takes the view's transactional id before it reads the topic. That fences the view's earlier refreshers, so a
-//     difference is committed only on the rows that it was computed from.
+//   - A broker takes the view's transactional id before it reads the sources and the topic. That fences the view's earlier
+//     refreshers, so a difference is committed only on the rows that it was computed from, and never undoes a newer one.
 //   - The sources are read with the rights of the view's owner, which are checked even while nothing changes.
 package refresh
 
@@ -134,7 +134,7 @@ func (r *Refresher) Run(ctx context.Context) {
 
 func (r *Refresher) tick(ctx context.Context) error {
 	set := r.Store.Last()
-	hasWork := len(materializedIn(set)) > 0 || len(r.tasks) > 0
+	hasWork := len(materializedIn(set)) > 0 || len(r.tasks) > 0 || len(r.reports.Load().Statuses) > 0
 	if !hasWork {
 		return nil
 	}

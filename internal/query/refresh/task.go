@@ -100,6 +100,9 @@ func (t *task) start(next round) {
 
 func (t *task) run(ctx context.Context, current round) {
 	err := t.refresh(ctx, current.began)
+	if errors.Is(err, errTakenOver) {
+		err = t.refresh(ctx, current.began)
+	}
 	if ctx.Err() != nil { // The view's next refresher answers the requests.
 		return
 	}

@@ -33,7 +33,7 @@ func (p *parts) newLiveTables() *live.Tables {
 		Committing: func(ctx context.Context) ([]uuid.UUID, error) {
 			return txncoord.CommittingTopics(ctx, p.redis, p.cfg.Namespace, metadataTimeout(&p.cfg))
 		},
-		Version:  p.store.Tables.Hint().Load,
+		Versions: p.store.Tables.Hint().LoadAll,
 		DiskLow:  func() bool { return r.InDataDir && p.disk.Space().Low() },
 		Observer: p.metrics.Live, Log: p.log.With(componentKey, "catalog"),
 	}

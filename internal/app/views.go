@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
-	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metadata/views"
@@ -33,7 +31,8 @@ func (h *httpService) runViews(ctx context.Context, p *parts, kafka *relay.Relay
 	var catalog *viewcatalog.Catalog
 	refresher := refresh.New(refresh.Settings{
 		Namespace: h.cfg.Namespace, Engine: h.queries, Store: p.views, Topics: p.store.Topics, Cluster: p.store.Cluster,
-		Tables: tables, Peek: p.peek, TransactionTimeout: h.cfg.Transactions.MaxTimeout,
+		Tables: tables, Logs: p.live, HasExternalCatalog: p.tier != nil && p.tier.Catalog != nil,
+		TransactionTimeout: h.cfg.Transactions.MaxTimeout,
 		Read: func(ctx context.Context, set views.Set, use viewcatalog.Use) (*viewcatalog.Reader, error) {
 			return catalog.Read(ctx, set, use)
 		},
@@ -61,14 +60,6 @@ func (t viewTables) FindTable(name string) metadata.Table {
 		return metadata.Table{}
 	}
 	return t.Catalog.FindTable(name)
-}
-
-// peek implements refresh.Settings.Peek.
-func (p *parts) peek(ctx context.Context, topics []*metadata.Topic) (map[uuid.UUID]overlay.Position, error) {
-	if p.live == nil {
-		return nil, metadata.ErrNoTables
-	}
-	return p.live.Peek(ctx, topics)
 }
 
 // refuseCaller returns why this broker runs no queries for a caller whose address no proxy has replaced, or nil.

@@ -38,6 +38,28 @@ func (h TableHint) Load(ctx context.Context, location string) (int64, error) {
 	return n, nil
 }
 
+// LoadAll is Load for several tables, in one round trip.
+func (h TableHint) LoadAll(ctx context.Context, locations []string) ([]int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, h.conn.timeout)
+	defer cancel()
+
+	keys := make([]string, len(locations))
+	for i, location := range locations {
+		keys[i] = h.conn.keys.tableHint(location)
+	}
+	replies, err := rueidis.MGet(h.conn.redis, ctx, keys)
+	if err != nil {
+		return nil, fmt.Errorf("read versions of tables: %w: %w", ErrUnavailable, err)
+	}
+
+	versions := make([]int64, len(keys))
+	for i, key := range keys {
+		reply := replies[key]
+		versions[i], _ = reply.AsInt64() // A missing hint gives 0.
+	}
+	return versions, nil
+}
+
 // Store records a version. If Redis is full it removes the hint instead, so that readers ask the object store.
 func (h TableHint) Store(ctx context.Context, location string, version int64) error {
 	command := h.conn.redis.B().Set().Key(h.conn.keys.tableHint(location)).Value(strconv.FormatInt(version, 10)).Build()

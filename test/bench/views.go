@@ -23,7 +23,7 @@ import (
 
 const (
 	idleViews = 100
-	// idleViewsFor includes the look that each idle view takes at its tables once a minute.
+	// idleViewsFor includes a tick of the storage worker, which has the views' topics to visit too.
 	idleViewsFor = time.Minute
 
 	delayRecords = 300 // in a round

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/postgres/sqlstate"
+	"github.com/korvet-io/korvet/internal/query/engine"
 )
 
 var (
@@ -176,12 +177,12 @@ func Check(condition string, code sqlstate.Code, message, body string) string {
 }
 
 // MayRaise reports whether an expression has a Check.
-func MayRaise(sql string) bool { return strings.Contains(sql, "'"+sqlstate.RaisedMark) }
+func MayRaise(sql string) bool { return strings.Contains(sql, "'"+engine.RaisedMark) }
 
 // CheckWith is Check with SQL for the message.
 func CheckWith(condition string, code sqlstate.Code, message, body string) string {
 	return fmt.Sprintf("CASE WHEN CAST(CASE WHEN %s THEN '%s%s ' || %s END AS BOOLEAN) THEN NULL ELSE %s END",
-		condition, sqlstate.RaisedMark, code, message, body)
+		condition, engine.RaisedMark, code, message, body)
 }
 
 // Unsupported returns the error for what PostgreSQL has and korvet lacks.

@@ -41,8 +41,8 @@ func fromEngine(failed *engine.Error) *Error {
 		message, hint, _ := strings.Cut(failed.Message, "\n")
 		return &Error{Code: compiled.Code, Message: message, Hint: hint, MissingTable: compiled.MissingTable}
 	}
-	if e := fromRaised(failed.Message); e != nil {
-		return e
+	if failed.SQLState != "" {
+		return &Error{Code: Code(failed.SQLState), Message: failed.Message}
 	}
 
 	if failed.MissingTable != "" {

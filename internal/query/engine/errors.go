@@ -36,6 +36,7 @@ type Error struct {
 	Position     *result.Position // may be nil
 	MissingTable string           // the name that the catalog has no table for, if that is the cause
 	Exception    string           // the type of DuckDB's error, such as Binder, with which Message then begins
+	SQLState     string           // of an error that a translation has raised; otherwise empty
 	TooLarge     bool             // only a stream can deliver the result
 	Cause        error            // from one of the caller's own functions, or nil
 

@@ -191,6 +191,9 @@ func (x *execution) wordError(err error) error {
 		return failure(Unavailable, "%v", thrown)
 	}
 
+	if raised := thrown.raised(); raised != nil {
+		return raised
+	}
 	if awaiting := x.backfillError(thrown); awaiting != nil {
 		return awaiting
 	}

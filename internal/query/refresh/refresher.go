@@ -49,8 +49,10 @@ type Settings struct {
 	Tables    Tables
 	// Read is viewcatalog.Catalog.Read.
 	Read func(context.Context, views.Set, viewcatalog.Use) (*viewcatalog.Reader, error)
-	// Peek is live.Tables.Peek.
-	Peek func(context.Context, []*metadata.Topic) (map[uuid.UUID]overlay.Position, error)
+	// Logs is used only for the topics of the Tables.
+	Logs Logs
+	// HasExternalCatalog means that engines commit to the tables without telling Redis.
+	HasExternalCatalog bool
 	// Client returns a Kafka client that acts as security.Refresher.
 	Client func(...kgo.Opt) (*kgo.Client, error)
 	// TransactionTimeout is the longest that the brokers allow.
@@ -79,6 +81,14 @@ type Tables interface {
 	Pinned(ctx context.Context, name string) (metadata.Table, *overlay.View)
 	// FindTable returns the table that a query finds by a name, or the zero value.
 	FindTable(name string) metadata.Table
+}
+
+// Logs tells from Redis alone how far live tables have got; live.Tables implements it.
+type Logs interface {
+	// Marks returns a text for each topic that changes whenever its live table does.
+	Marks(ctx context.Context, topics []*metadata.Topic) (map[uuid.UUID]string, error)
+	// Peek returns a topic's logs. Only their Start differs from what a query would get.
+	Peek(ctx context.Context, topic *metadata.Topic) ([]overlay.Log, error)
 }
 
 // Refresher refreshes the views that are placed on this broker. It is safe for concurrent use.

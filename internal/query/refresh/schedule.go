@@ -10,15 +10,15 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metadata/views"
 )
 
 const (
-	// lookInterval is how often the tables of an idle view are loaded all the same. Redis does not know of a commit in an external
-	// catalog, and a change of the view's own table is not watched.
-	lookInterval = time.Minute
+	// The tables of an idle view are loaded all the same after lookInterval, because its own table is not watched, and after
+	// externalLookInterval if Redis does not learn of the engines' commits.
+	lookInterval         = 10 * time.Minute
+	externalLookInterval = time.Minute
 	// maxRetryPause bounds the pause of a view that keeps failing, unless its interval is longer.
 	maxRetryPause = 30 * time.Second
 	// quickRetries follow a failure that may pass, without the view's interval between them.
@@ -46,10 +46,14 @@ func (r *Refresher) startDue(ctx context.Context, set views.Set, requests map[st
 		return
 	}
 
-	positions, err := r.Peek(ctx, slices.Collect(maps.Values(sources)))
+	var marks map[uuid.UUID]string
+	var err error
+	if len(sources) > 0 {
+		marks, err = r.Logs.Marks(ctx, slices.Collect(maps.Values(sources)))
+	}
 	for t, in := range due {
 		v := set[t.name]
-		mark := in.mark(positions)
+		mark := in.mark(marks)
 		mayBeIdle := err == nil && len(requests[t.name]) == 0 && t.isUnchanged(mark, now)
 		if mayBeIdle && r.checkOwner(asOwner(ctx, v), v, in) == nil {
 			t.skip(v, now)
@@ -95,7 +99,7 @@ func (r *Refresher) inputsOf(set views.Set, v *views.View, topicByID func(uuid.U
 }
 
 // mark returns a text that changes whenever the view's result may have.
-func (in inputs) mark(positions map[uuid.UUID]overlay.Position) string {
+func (in inputs) mark(tables map[uuid.UUID]string) string {
 	var mark strings.Builder
 	for _, v := range in.views {
 		mark.WriteString(v.Revision)
@@ -104,7 +108,7 @@ func (in inputs) mark(positions map[uuid.UUID]overlay.Position) string {
 		}
 	}
 	for _, topic := range in.topics {
-		fmt.Fprint(&mark, topic.ID, topic.Version, positions[topic.ID])
+		fmt.Fprintf(&mark, "%s %d %s\n", topic.ID[:], topic.Version, tables[topic.ID])
 	}
 	return mark.String()
 }

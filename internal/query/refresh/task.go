@@ -138,6 +138,9 @@ func (t *task) noteOutcome(current round, err error) (isFinal, isNews bool) {
 		t.status.Error = ""
 		t.dueAt = nextDue(interval, current.began, now)
 		t.lookAt = now.Add(lookInterval)
+		if t.HasExternalCatalog {
+			t.lookAt = now.Add(externalLookInterval)
+		}
 		if !t.plan.isVolatile {
 			t.mark = current.mark
 		}

@@ -136,8 +136,8 @@ func (w *writer) commit(ctx context.Context) error {
 
 	// The marker may follow the response. Until it does, the topic's table lacks the rows that the next refresh compares with.
 	for backoff := (wait.Backoff{First: time.Millisecond, Max: 100 * time.Millisecond}); ; {
-		positions, err := w.refresher.Peek(ctx, []*metadata.Topic{w.topic})
-		if logs := positions[w.topic.ID].Logs; err == nil && len(logs) == 1 && logs[0].End > w.lastOffset.Load() {
+		logs, err := w.refresher.Logs.Peek(ctx, w.topic)
+		if err == nil && len(logs) == 1 && logs[0].End > w.lastOffset.Load() {
 			w.end = logs[0]
 			w.end.End = w.lastOffset.Load() + 2 // Whatever follows the marker is another refresher's.
 			return nil

@@ -33,6 +33,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/stored"
 	"github.com/korvet-io/korvet/internal/storage/worker/replicas"
@@ -86,6 +87,7 @@ type Redis interface {
 	stored.Log
 	stored.DictionaryReader
 	IdentityOf(stream string) redisio.Identity
+	ReadGlances(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Glance, error)
 }
 
 // Replicas is implemented by redisio.Replicas.
@@ -117,8 +119,8 @@ type Dependencies struct {
 	RequestCopy func(context.Context, *metadata.Topic) error
 	// Committing returns the topics of the transactions that are decided, and may still lack a marker.
 	Committing func(context.Context) ([]uuid.UUID, error)
-	// Version returns the last version of a table that Redis knows, or 0.
-	Version func(ctx context.Context, location string) (int64, error)
+	// Versions returns the last version that Redis knows of each table, or 0.
+	Versions func(ctx context.Context, locations []string) ([]int64, error)
 	// Held reports whether Redis may have an outdated state of a topic, which is about to be restored.
 	Held func(topic string) bool
 	// DiskLow reports whether the store shares a disk with Redis that is almost full.

@@ -3,13 +3,14 @@ package live
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"github.com/google/uuid"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/epoch"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // positionNow returns the position of the view that the job builds.
@@ -28,50 +29,58 @@ func (log *partitionLog) between(start, end int64) overlay.Log {
 	return overlay.Log{Start: start, End: end, Trimmed: log.status.Trimmed, History: history}
 }
 
-// Peek returns positions that change whenever the live tables of some topics do, by the topics' ids. It reads only Redis, so it
-// misses a commit that Redis was not told of. Their Version and their logs' Start are not those that a load would give.
-func (l *Tables) Peek(ctx context.Context, topics []*metadata.Topic) (map[uuid.UUID]overlay.Position, error) {
+// Peek returns the logs of a topic's live table, and reads only Redis. Their Start is that of the log, not of the table.
+func (l *Tables) Peek(ctx context.Context, topic *metadata.Topic) (logs []overlay.Log, _ error) {
+	all := l.logsOf(topic)
+	statuses, err := l.readStatuses(ctx, all)
+	for i, status := range statuses {
+		all[i].status = status
+		stable, _ := status.LastStable()
+		logs = append(logs, all[i].between(status.LogStart, stable))
+	}
+	return logs, err
+}
+
+func (l *Tables) logsOf(topic *metadata.Topic) []*partitionLog {
+	return (&job{Tables: l, topic: topic}).listLogs()
+}
+
+// Marks returns a text for each of some topics, by their ids, that changes whenever the topic's live table does. It reads only
+// a few figures in Redis, so it misses a commit that Redis was not told of.
+func (l *Tables) Marks(ctx context.Context, topics []*metadata.Topic) (map[uuid.UUID]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 
-	var all []*partitionLog
-	for _, topic := range topics {
-		all = append(all, (&job{Tables: l, topic: topic}).listLogs()...)
+	var keys []redisstream.Keys
+	locations := make([]string, len(topics))
+	for i, topic := range topics {
+		entry, _ := l.Registry.TableOf(topic.ID)
+		locations[i] = entry.Location
+		for partition := range topic.Partitions {
+			keys = append(keys, redisstream.NewKeys(l.Tier.Namespace, topic.Name, partition))
+		}
 	}
-	statuses, err := l.readStatuses(ctx, all)
+	glances, err := l.Redis.ReadGlances(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
-	versions, err := l.readVersions(ctx, topics)
+	versions, err := l.Versions(ctx, locations)
 	if err != nil {
 		return nil, err
 	}
 
-	positions := map[uuid.UUID]overlay.Position{}
+	marks := make(map[uuid.UUID]string, len(topics))
 	for i, topic := range topics {
-		position := overlay.Position{Version: versions[i], IsCompacted: topic.Config.Compact}
-		for partition, log := range all[:topic.Partitions] {
-			log.status = statuses[partition]
-			stable, _ := log.status.LastStable()
-			position.Logs = append(position.Logs, log.between(log.status.LogStart, stable))
+		mark := strconv.AppendInt(nil, versions[i], 10)
+		for p, g := range glances[:topic.Partitions] {
+			if g.Err != nil {
+				return nil, fmt.Errorf("topic %s: %w", topic.Name, g.Err)
+			}
+			mark = fmt.Appendf(mark, " %v %d %s %s %s", l.Redis.IdentityOf(keys[p].Stream), g.Length, g.Open, g.Start, g.Trimmed)
 		}
-		positions[topic.ID] = position
-		all, statuses = all[topic.Partitions:], statuses[topic.Partitions:]
+		marks[topic.ID] = string(mark)
+		keys = keys[topic.Partitions:]
+		glances = glances[topic.Partitions:]
 	}
-	return positions, nil
-}
-
-// readVersions sends its requests together, so that they share round trips.
-func (l *Tables) readVersions(ctx context.Context, topics []*metadata.Topic) ([]int64, error) {
-	versions := make([]int64, len(topics))
-	var reads errgroup.Group
-	for i, topic := range topics {
-		if entry, hasTable := l.Registry.TableOf(topic.ID); hasTable {
-			reads.Go(func() (err error) {
-				versions[i], err = l.Version(ctx, entry.Location)
-				return err
-			})
-		}
-	}
-	return versions, reads.Wait()
+	return marks, nil
 }

@@ -51,6 +51,7 @@ var core = slices.Concat(
 	},
 	named("test/production", "TestMoreThanRedisHoldsPassesThroughBothTiers"),
 	named("test/postgres", "TestQueriesOnAnyBroker", "TestUsersHaveTheirRightsWhileTheyLast"),
+	named("test/views", "TestARollupKeepsItselfCurrent", "TestAViewRunsWithItsReadersRights"),
 	named("test/readers", "TestMainJob", "TestEnginesReadWhatWasProduced", "TestEnginesSeeOneRowPerLiveKey"),
 	named("test/faults",
 		"TestBrokerKilledAtRandomMoments", "TestRedisKilledAtRandomMoments", "TestTiersUnderKills",

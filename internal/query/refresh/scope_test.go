@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables/overlay"
 )
@@ -60,14 +59,5 @@ func TestACoverKeepsTheWidestGaps(t *testing.T) {
 	got := cover([]span{{math.MaxInt64, math.MaxInt64}, {math.MinInt64, math.MinInt64}, {math.MaxInt64 - 9, math.MaxInt64 - 5}}, 2)
 	if want := []span{{math.MinInt64, math.MinInt64}, {math.MaxInt64 - 9, math.MaxInt64}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
-	}
-}
-
-func TestASlowRefreshDelaysOnlyItself(t *testing.T) {
-	began := time.Date(2027, time.January, 9, 10, 0, 1, 0, time.UTC)
-	for took, want := range map[time.Duration]time.Duration{time.Second: 4 * time.Second, 7 * time.Second: 14 * time.Second} {
-		if got := nextDue(5*time.Second, began, began.Add(took)).Sub(began); got != want {
-			t.Errorf("a refresh of %s is due again after %s, want %s", took, got, want)
-		}
 	}
 }

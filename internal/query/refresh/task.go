@@ -27,6 +27,7 @@ type task struct {
 	guard    sync.Mutex
 	isBusy   bool
 	revision string // of the view in the last round
+	isFilled bool   // a round of that revision has succeeded
 	dueAt    time.Time
 	lookAt   time.Time
 	mark     string // of the last round; empty if it has failed, or if the view is volatile
@@ -92,6 +93,7 @@ func (t *task) start(next round) {
 	defer t.guard.Unlock()
 	if next.view.Revision != t.revision {
 		t.failures = 0
+		t.isFilled = false
 	}
 	t.isBusy = true
 	t.revision = next.view.Revision
@@ -137,6 +139,10 @@ func (t *task) noteOutcome(current round, err error) (isFinal, isNews bool) {
 		t.failures = 0
 		t.status.Error = ""
 		t.dueAt = nextDue(interval, current.began, now)
+		if !t.isFilled { // The first refresh computes everything, so its length says nothing about the next one's.
+			t.dueAt = nextDue(interval, current.began, current.began)
+		}
+		t.isFilled = true
 		t.lookAt = now.Add(lookInterval)
 		if t.HasExternalCatalog {
 			t.lookAt = now.Add(externalLookInterval)

@@ -10,14 +10,32 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// notRun matches the lines that install or start something, or that need programs which other suites test.
+// restOfCommand matches up to the end of a shell command, which a backslash or a quotation carries over a line's end.
+const restOfCommand = `(?:[^"'\\#\n]|\\(?s:.)|"(?:[^"\\]|\\(?s:.))*"|'[^']*')*.*\n`
+
+// notRun matches the commands that install or start something, or that need programs which other suites test.
 var notRun = regexp.MustCompile(`(?m)^(?:\w+=\S+ )?(?:make |sudo |helm |psql |scripts/|redis-server |kafka-\S+\.sh |` +
 	`korvet doctor --production|(?:bin/)?korvet (?:init|server)|export KORVET_STORAGE_REMOTE_PATH=|` +
-	`(?:bin/)?korvet (?:sql|duckdb|tables erase) |sleep )(?:.*\\\n)*.*\n`)
+	`(?:bin/)?korvet (?:sql|duckdb|tables erase) |sleep )` + restOfCommand)
 
-// followedElsewhere are the guides that start brokers of their own. This package has tests for the first two,
-// test/stores for the next two, and test/ecosystem for the last.
-var followedElsewhere = []string{"replicated.md", "security.md", "own-store.md", "growing.md", "migrating.md"}
+// followedElsewhere are the guides that start brokers of their own, or whose commands build on SQL. This package has
+// tests for the first three, test/stores for the next two, and test/ecosystem for the last.
+var followedElsewhere = []string{"views.md", "replicated.md", "security.md", "own-store.md", "growing.md", "migrating.md"}
+
+func TestACommandIsLeftOutWhole(t *testing.T) {
+	for _, command := range []string{
+		"korvet sql 'SELECT 1'\n",
+		"korvet sql \\\n  'SELECT 1'\n",
+		"korvet sql \"SELECT 'a' AS \\\"b\\\"\n  FROM (SELECT 1)\"\n",
+		"psql -c 'SELECT 1\n  AS \"b\"'\n",
+		"make build # the broker's binary\n",
+	} {
+		const next = "echo 'kept'\n"
+		if left := notRun.ReplaceAllString(command+next, ""); left != next {
+			t.Errorf("%sleaves\n%s", command, left)
+		}
+	}
+}
 
 // One installation goes through every page, so a page fails if it collides with the topics and groups of an earlier
 // one.

@@ -42,18 +42,19 @@ func typed(c *tiertest.Rig, p *workertest.Part) (files, rows []string) {
 			c.Fatal(err)
 		}
 		var names []string
+		leaves := map[int]string{}
 		for _, field := range file.Root().Columns()[7:] { // the fixed ones come first
-			if !field.Leaf() { // the map of misfits, which comes last
-				break
+			if !field.Leaf() { // the map of misfits, which newer columns follow
+				continue
 			}
 			names = append(names, fmt.Sprintf("%d %s", field.ID(), field.Name()))
+			leaves[field.Index()] = field.Name()
 		}
 		files = append(files, strings.Join(names, ", "))
 		for _, row := range readRows(c, file) {
 			var cells []string
 			for _, v := range row {
-				if v.Column() >= 8 && v.Column()-8 < len(names) && !v.IsNull() {
-					_, name, _ := strings.Cut(names[v.Column()-8], " ")
+				if name, isTyped := leaves[v.Column()]; isTyped && !v.IsNull() {
 					cells = append(cells, name+"="+v.String())
 				}
 			}
@@ -134,5 +135,19 @@ func TestColumnsStayOverTicksAndWhenTheFormatIsRawAgain(t *testing.T) {
 	}
 	if c.Copied.Unfit != 3 {
 		t.Errorf("%d unfit values, want the 3 beyond the column limit", c.Copied.Unfit)
+	}
+}
+
+func TestAFieldBecomesAColumnAfterAMisfit(t *testing.T) {
+	c, _ := newJSONRig(t)
+	p := c.Tiered("trips", map[string]string{"remote.storage.iceberg.columns": "n:long"})
+	for _, value := range []string{`{"n":"unfit"}`, `{"n":1,"late":"a"}`} {
+		addValues(p, value)
+		p.Seal()
+		c.Tick()
+	}
+
+	if _, rows := typed(c, p); !slices.Equal(rows, []string{"", "n=1 late=a"}) {
+		t.Errorf("rows %q", rows)
 	}
 }

@@ -34,7 +34,7 @@ func sqlSettings() []setting {
 		{name: "korvet.sql.timeout", def: "1m", field: func(c *Config) any { return &c.SQL.Timeout }, check: atLeast(1000),
 			doc: "How long a query may run, and how long it may wait for its turn before that."},
 		{name: "korvet.sql.stream-timeout", def: "1h", field: func(c *Config) any { return &c.SQL.StreamTimeout },
-			check: atLeast(1000), doc: "How long a query with a [streamed result](sql.md#large-results) may run."},
+			check: atLeast(1000), doc: "How long a query with a [streamed result](sql.md#large-results), or one that refreshes a view, may run."},
 		{name: "korvet.sql.max-rows", def: "100000", field: func(c *Config) any { return &c.SQL.MaxRows },
 			check: between(1, 100_000_000),
 			doc:   "The most rows of a result that the broker holds. A [larger one](sql.md#large-results) needs a stream."},

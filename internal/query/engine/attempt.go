@@ -10,7 +10,7 @@ import (
 
 // runInGrowingSizes runs a query, and again in the next size while it runs out of memory. Nobody can tell from a
 // query's text how much memory it takes, and most need little. Running one twice is safe, because it only reads.
-// It is also run again while a column that it needs awaits a backfill.
+// It is also run again while a column that it needs awaits a backfill, and if it needs one of the slots that streams share.
 func (e *Engine) runInGrowingSizes(j *job) error {
 	size := e.sizes.lookUp(j.caller.Principal, j.Text)
 	for {
@@ -20,6 +20,10 @@ func (e *Engine) runInGrowingSizes(j *job) error {
 
 		err := e.attempt(j, size)
 		if errors.Is(err, errNeedsStream) || (errors.Is(err, errBackfill) && e.awaitBackfill(j)) {
+			continue
+		}
+		if errors.Is(err, errNeedsLongTurn) && !j.output.hasBegun() {
+			j.waitsAsLong = true
 			continue
 		}
 		if !isKind(err, OutOfMemory) || size == whole {
@@ -58,7 +62,7 @@ func (e *Engine) attempt(j *job, size size) error {
 
 func (e *Engine) awaitTurn(j *job, size size) (*schedule.Ticket, error) {
 	request := schedule.Request{
-		User: j.user(), IsLong: j.output.isStream() && size != whole,
+		User: j.user(), IsLong: j.isLongIn(size),
 		Delay: e.settings.Throttle(j.caller, 0, 0), Bytes: j.bytes(),
 	}
 	request.Need, request.Want = e.settings.slotsFor(size)
@@ -72,7 +76,7 @@ func (e *Engine) awaitTurn(j *job, size size) (*schedule.Ticket, error) {
 	}
 	others := "others to end (korvet.sql.max-concurrent)"
 	if request.IsLong {
-		others = "other large results to be read, which share half of korvet.sql.max-concurrent"
+		others = "other large results and long refreshes, which share half of korvet.sql.max-concurrent"
 	}
 	ctx, cancel := context.WithTimeoutCause(j.ctx, timeout,
 		failure(Busy, "the query has waited %s for %s: try again later", timeout, others))
@@ -109,15 +113,23 @@ func (e *Engine) execute(j *job, g grant, ticket *schedule.Ticket) error {
 	return err
 }
 
-// withTimeout starts the time limit of one attempt. A stream in the size whole keeps other large queries waiting, so it
-// gets no more time than they do. A cursor's query that is delivering rows at its limit gets a stream's time, if the
-// slots that streams share have room for it.
+// isLongIn reports whether an attempt has a stream's time from its start. One in the size whole keeps other large queries
+// waiting, so it gets no more time than they do.
+func (j *job) isLongIn(size size) bool {
+	return (j.output.isStream() || j.waitsAsLong) && size != whole
+}
+
+// errNeedsLongTurn ends an attempt that may run long, if the slots that streams share have no room for it.
+var errNeedsLongTurn = failure(Busy, "the query needs one of the slots that large results share: try again later")
+
+// withTimeout starts the time limit of one attempt. A cursor's query that is delivering rows at its limit, or that may run
+// long, gets a stream's time, if the slots that streams share have room for it.
 func (e *Engine) withTimeout(j *job, g grant, ticket *schedule.Ticket) (context.Context, context.CancelFunc) {
 	usual, long := e.settings.timeout(), e.settings.streamTimeout()
 	errUsual, errLong := errTimeout(usual, "korvet.sql.timeout"), errTimeout(long, "korvet.sql.stream-timeout")
 	_, feedsCursor := j.output.(*feed)
 	switch {
-	case j.output.isStream() && g.size != whole:
+	case j.isLongIn(g.size):
 		return context.WithTimeoutCause(j.ctx, long, errLong)
 	case !feedsCursor || g.size == whole || long <= usual:
 		return context.WithTimeoutCause(j.ctx, usual, errUsual)
@@ -126,7 +138,11 @@ func (e *Engine) withTimeout(j *job, g grant, ticket *schedule.Ticket) (context.
 	limited, cancel := context.WithTimeoutCause(j.ctx, long, errLong)
 	ctx, stop := context.WithCancelCause(limited)
 	timer := time.AfterFunc(usual, func() {
-		if !j.output.hasBegun() || !e.scheduler.MakeLong(ticket) {
+		switch {
+		case (j.output.hasBegun() || j.MayRunLong) && e.scheduler.MakeLong(ticket):
+		case j.MayRunLong:
+			stop(errNeedsLongTurn)
+		default:
 			stop(errUsual)
 		}
 	})

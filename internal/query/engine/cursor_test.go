@@ -68,3 +68,32 @@ func TestOnlyHalfOfTheSlotsDeliverRowsBeyondTheTimeout(t *testing.T) {
 		t.Errorf("the second to end: %v", failed)
 	}
 }
+
+func TestQueriesThatMayRunLongTakeTurnsBeyondTheTimeout(t *testing.T) {
+	const endless = "SELECT sum(range) FROM range(1e18::BIGINT)"
+	e := newEngine(t, func(s *Settings) {
+		s.TimeoutMs = 5000
+		s.Concurrent = 3
+	})
+
+	ended := make(chan error, 2)
+	for range 2 {
+		go func() {
+			_, err := e.Open(as(t, "ann"), Query{Text: endless, MayRunLong: true})
+			ended <- err
+		}()
+	}
+
+	// Streams share one slot here. The second query gets it once the first has ended.
+	waiting := awaitQuery(t, e, "a query that waits again", func(q result.Running) bool { return q.State == result.StateWaiting && q.AgeMs > 5000 })
+	first := awaitQuery(t, e, "a query beyond its timeout", func(q result.Running) bool { return q.ID != waiting.ID })
+	e.Stop(first.ID, "bob")
+	awaitQuery(t, e, "a second attempt beyond its timeout", func(q result.Running) bool { return q.ID == waiting.ID && q.AgeMs > 16_000 })
+	e.Stop(waiting.ID, "bob")
+
+	for range 2 {
+		if failed := errorOf(<-ended); failed.Kind != Stopped {
+			t.Error(failed)
+		}
+	}
+}

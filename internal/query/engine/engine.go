@@ -75,6 +75,8 @@ type Query struct {
 	Views       Views
 	// IsInternal marks a query that the broker runs for its own purposes. It is neither audited nor counted.
 	IsInternal bool
+	// MayRunLong gives the query of a cursor the time of a stream, however late its first row comes.
+	MayRunLong bool
 }
 
 // Engine is safe for concurrent use. It has no process or goroutine until the first query.

@@ -30,8 +30,9 @@ type job struct {
 	ctx    context.Context
 	stop   context.CancelCauseFunc
 
-	loaded loadedTables
-	usage  atomic.Pointer[usage] // nil while the query waits for slots
+	waitsAsLong bool // An attempt has ended with errNeedsLongTurn.
+	loaded      loadedTables
+	usage       atomic.Pointer[usage] // nil while the query waits for slots
 }
 
 // usage is the last measurement of a running query.

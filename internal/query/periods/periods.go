@@ -46,6 +46,18 @@ type Origin struct {
 	Field, FieldType string
 }
 
+// ValueInUTC returns an expression with the same epoch as Value, for a session in UTC. DuckDB truncates a time without a zone
+// nine times as fast as one with a zone, for which it asks ICU's calendar.
+func (o Origin) ValueInUTC() string {
+	for _, unit := range []string{"second", "minute", "hour", "day", "week", "month", "quarter", "year"} {
+		call := `"date_trunc"('` + unit + `', `
+		if o.FieldType == "TIMESTAMP WITH TIME ZONE" && o.Value == call+o.Field+")" {
+			return call + "make_timestamp(epoch_us(" + o.Field + ")))"
+		}
+	}
+	return o.Value
+}
+
 // Analyse takes the value of lineage.PlanExpression.
 func Analyse(serialized []byte) (*Query, error) {
 	plan, err := plantree.Parse(serialized)

@@ -173,6 +173,29 @@ func TestAnOriginGivesTheValuesOfItsExpression(t *testing.T) {
 	}
 }
 
+func TestTruncatingWithoutAZoneGivesTheSamePeriods(t *testing.T) {
+	var queries, comparisons []string
+	for unit := range strings.FieldsSeq("second minute hour day week month quarter year") {
+		queries = append(queries, "SELECT date_trunc('"+unit+"', placed), count(*) FROM t GROUP BY 1")
+	}
+
+	// From the year 1 to 9999, so before the Gregorian calendar and before 1970 too.
+	const times = "SELECT make_timestamptz(-62135000000000000 + range * 3155000001234) AS placed FROM range(100000) UNION ALL SELECT NULL"
+	for i, q := range analyse(t, queries...) {
+		o := q.Time.Origins[0]
+		if o.ValueInUTC() == o.Value {
+			t.Fatalf("%s keeps its zone: %+v", queries[i], o)
+		}
+		comparisons = append(comparisons,
+			fmt.Sprintf("SELECT count(*) FROM (%s) WHERE epoch_us(%s) IS DISTINCT FROM epoch_us(%s)", times, o.Value, o.ValueInUTC()))
+	}
+	for i, differences := range ask(t, comparisons...) {
+		if differences != "0" {
+			t.Errorf("%s: %s times have another period", queries[i], differences)
+		}
+	}
+}
+
 // A new version of DuckDB may have further functions that read the clock or draw a number.
 func TestTheVolatileFunctionsAreKnown(t *testing.T) {
 	harmless := strings.Fields("currval nextval error setseed sleep_ms stats write_log current_database current_schema current_schemas in_search_path")

@@ -40,7 +40,7 @@ const (
 // compare computes a part of the view, and passes on how its topic differs from that.
 func (j *job) compare(ctx context.Context, work scope, take func(change) error) (tally, error) {
 	counts := tally{final: map[period]bool{}}
-	sql, definitions := j.comparison(work)
+	sql, definitions := j.comparison(work, j.origins(work))
 	err := j.eachRow(ctx, j.query(sql, definitions), func(cells [][]byte) error {
 		switch kind := string(cells[0]); kind {
 		case finalRow, countRow:
@@ -90,22 +90,20 @@ WITH "stored rows" AS NOT MATERIALIZED (%[1]s),
 SELECT kind, key, value, origins FROM "differences" LEFT JOIN (%[4]s) USING (period) WHERE kind IS NOT NULL
 UNION ALL SELECT '` + finalRow + `', period::VARCHAR, NULL, NULL FROM "final periods"%[7]s`
 
-// comparison returns the query for the differences, and the views that it needs.
-func (j *job) comparison(work scope) (string, engine.Views) {
+// comparison returns the query for the differences, and the views that it needs. origins is the query for their headers.
+func (j *job) comparison(work scope, origins string) (string, engine.Views) {
 	definitions := j.views
 	inScope := "true"
 	summary := " UNION ALL SELECT '" + countRow + `', count(*)::VARCHAR, NULL, NULL FROM "stored rows"`
-	driverRows := func(d driver) string { return j.tableSQL(d.table) }
 	if !work.isEverything {
 		definitions = j.restrictedViews(work)
 		inScope = "period IN " + listOf(work.periods)
 		summary = ""
-		driverRows = func(d driver) string { return sqltext.Identifier(restrictedName(d)) }
 	}
 
 	duplicate := "concat('several rows have the key ', left(c.key, 200), ': add columns to the key, or make the query give one row for it')"
 	return fmt.Sprintf(comparisonTemplate, j.storedRows(work, inScope), j.finalPeriods(inScope), j.computedRows(inScope),
-		j.origins(driverRows), inScope, duplicate, summary), definitions
+		origins, inScope, duplicate, summary), definitions
 }
 
 // computedRows returns the query for the keys, values and periods of the view's rows in scope.

@@ -21,17 +21,24 @@ const originsHeader = "korvet.view.origins"
 // label begins the names of a source's partitions. It is the random end of the topic's id.
 func (s *source) label() string { return hex.EncodeToString(s.id[12:]) + "-" }
 
-// origins returns the query for each period's header. rowsOf gives the table that has a driver's rows in scope.
-func (j *job) origins(rowsOf func(driver) string) string {
+const noOrigins = "SELECT 0::BIGINT AS period, '' AS origins WHERE false"
+
+// origins returns the query for the header of each period in scope.
+func (j *job) origins(work scope) string {
 	if !j.plan.isRollup {
-		return "SELECT 0::BIGINT AS period, '' AS origins WHERE false"
+		return noOrigins
 	}
 
 	var firsts []string
 	for _, d := range j.plan.drivers {
+		rows := sqltext.Identifier(restrictedName(d))
+		if work.isEverything {
+			rows = j.tableSQL(d.table)
+		}
+
 		s := j.sources[d.table]
 		firsts = append(firsts, fmt.Sprintf("SELECT %s, concat('%s', %s, '@', min(%s)) FROM %s GROUP BY 1, %[3]s",
-			j.plan.periodOf(d.Value), s.label(), s.partition(), s.offset(), rowsOf(d)))
+			j.plan.periodOf(d.ValueInUTC()), s.label(), s.partition(), s.offset(), rows))
 	}
 	return fmt.Sprintf("SELECT period, string_agg(origin, ',' ORDER BY origin) AS origins FROM (%s) AS t(period, origin) "+
 		"WHERE period <> %d GROUP BY period", strings.Join(firsts, " UNION ALL "), nullPeriod)

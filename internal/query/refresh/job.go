@@ -124,7 +124,7 @@ func (j *job) tableSQL(name string) string {
 // query returns one of the job's queries. The list of running queries shows it under the view's name.
 func (j *job) query(sql string, definitions engine.Views) engine.Query {
 	return engine.Query{
-		Text: "REFRESH MATERIALIZED VIEW " + j.view.Name, Views: definitions, IsInternal: true,
+		Text: "REFRESH MATERIALIZED VIEW " + j.view.Name, Views: definitions, IsInternal: true, MayRunLong: true,
 		Translation: &engine.Translation{SQL: sql, TimeZone: "UTC", Cell: func(_ int, value string) string { return value }},
 	}
 }

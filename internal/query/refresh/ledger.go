@@ -82,7 +82,7 @@ func timeLiteral(micros int64) string {
 // readLedger counts the rows of a driver that meet a condition. It stops after more than maxPeriods.
 func (j *job) readLedger(ctx context.Context, d driver, condition string) (ledger, error) {
 	sql := fmt.Sprintf("SELECT %s, count(*), count(%s), coalesce(min(%[2]s), 0), coalesce(max(%[2]s), 0) FROM %s WHERE %s GROUP BY 1 LIMIT %d",
-		j.plan.periodOf(d.Value), cmp.Or(d.number(), "0"), j.tableSQL(d.table), condition, maxPeriods+1)
+		j.plan.periodOf(d.ValueInUTC()), cmp.Or(d.number(), "0"), j.tableSQL(d.table), condition, maxPeriods+1)
 
 	l := ledger{}
 	err := j.eachRow(ctx, j.query(sql, engine.Views{}), func(cells [][]byte) error {
@@ -138,7 +138,7 @@ const maxScans = 4
 func (j *job) rowsIn(d driver, l ledger, wanted map[period]bool) string {
 	all := "FROM " + j.tableSQL(d.table) + " WHERE "
 	if d.number() == "" {
-		return all + j.plan.periodOf(d.Value) + " IN " + listOf(wanted)
+		return all + j.plan.periodOf(d.ValueInUTC()) + " IN " + listOf(wanted)
 	}
 
 	var spans []span

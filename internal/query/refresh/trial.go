@@ -26,7 +26,7 @@ func (r *Refresher) Try(ctx context.Context, set views.Set, v *views.View) error
 		return err
 	}
 
-	sql, definitions := j.comparison(scope{isEverything: true})
+	sql, definitions := j.comparison(scope{isEverything: true}, noOrigins)
 	summary := j.query("SELECT count(#1), sum(strlen(#2)), sum(strlen(#3)) FROM ("+sql+")", definitions)
 	if err := j.eachRow(ctx, summary, func([][]byte) error { return nil }); err != nil {
 		return err

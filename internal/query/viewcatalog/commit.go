@@ -164,7 +164,8 @@ func (c *Catalog) audit(d Draft, err error) {
 
 // awaitRefresh asks for a refresh, and waits for as long as its queries and its transaction may take.
 func (c *Catalog) awaitRefresh(ctx context.Context, v *views.View) error {
-	limit := 3 * time.Duration(c.settings.Engine.Limits().TimeoutMs) * time.Millisecond
+	limits := c.settings.Engine.Limits()
+	limit := 3 * time.Duration(max(limits.TimeoutMs, limits.StreamTimeoutMs)) * time.Millisecond
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, &engine.Error{
 		Kind: engine.Timeout, Message: "no broker has refreshed the view " + v.Name + " within " + limit.String(),
 	})

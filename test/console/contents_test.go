@@ -98,7 +98,7 @@ func openOddGroups(b tab, a api, admin *kadm.Client) {
 
 func keepFocusDuringUpdates(b tab, a api) {
 	b.visit("/topics/t/settings")
-	b.MustElement("[type=search]").MustInput("cleanup")
+	b.MustElement("[type=search]").MustInput("cleanup.policy")
 	b.see("#live section:only-child tr:only-child", "compact keeps the newest record")
 	b.visit("/topics/t")
 	b.MustElement("td a").MustFocus()

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -140,8 +141,11 @@ func TestAStreamIsWholeOrBreaksItsConnection(t *testing.T) {
 func TestSpilledFilesAreRemovedAfterACrash(t *testing.T) {
 	dir := t.TempDir()
 	p, a := start(t, harness.Profile{FileTier: true, Args: withDuckDB(t, "--korvet.sql.spill-dir="+dir)})
-	a.startQuery("SELECT count(DISTINCT range) FROM range(1e18::BIGINT)")
-	redistest.Eventually(t, "the query spills", func() bool { return p.Metric("korvet_sql_spill_bytes") > 0 })
+	a.startQuery("SELECT count(DISTINCT range || repeat('x', 1000)) FROM range(1e18::BIGINT)")
+	redistest.Eventually(t, "the query spills", func() bool {
+		time.Sleep(200 * time.Millisecond) // Scraping without a pause starves the query, which has a lower priority.
+		return p.Metric("korvet_sql_spill_bytes") > 0
+	})
 
 	p.Brokers[0].Kill9()
 	if files, _ := filepath.Glob(dir + "/*/*"); len(files) == 0 {

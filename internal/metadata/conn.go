@@ -147,7 +147,8 @@ type revisionChange struct{ before, after string }
 // appliedTo returns the revision of a cache once it has taken in the write. If the cache has missed another write, or
 // the entry was only read and may already be outdated, the result is empty, which makes the next refresh reload.
 func (r revisionChange) appliedTo(cached string) string {
-	if r.before != cached {
+	hasReloaded := r.after == cached
+	if r.before != cached && !hasReloaded {
 		return ""
 	}
 	return r.after

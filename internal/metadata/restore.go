@@ -101,7 +101,7 @@ func (s *StoredState) addTopics(entries map[string]string) error {
 
 func (s *StoredState) addTables(entries map[string]string) error {
 	for name, encoded := range entries {
-		isDropped := strings.HasPrefix(name, ":dropped:")
+		isDropped := strings.HasPrefix(name, droppedPrefix)
 		if !isDropped && strings.HasPrefix(name, ":") {
 			continue
 		}
@@ -227,7 +227,7 @@ func (r *Restorer) DroppedTable(ctx context.Context, t Table) error {
 		return fmt.Errorf("encode table: %w", err)
 	}
 	set := r.Redis.B().Hset().Key(r.keys().tables()).FieldValue().
-		FieldValue(":dropped:"+t.folder(), string(encoded)).FieldValue(revisionField, uuid.NewString()).Build()
+		FieldValue(droppedPrefix+t.folder(), string(encoded)).FieldValue(revisionField, uuid.NewString()).Build()
 	if err := r.Redis.Do(ctx, set).Error(); err != nil {
 		return fmt.Errorf("list table %s for deletion: %w: %w", t.Name, ErrUnavailable, err)
 	}

@@ -47,8 +47,12 @@ type TableRegistry struct {
 	root      string // Options.Tables
 	now       func() time.Time
 
-	mu      sync.Mutex // serializes changes of current
-	current atomic.Pointer[tableSnapshot]
+	current      atomic.Pointer[tableSnapshot]
+	reloadsBegun atomic.Int64
+
+	mu         sync.Mutex // serializes changes of current, and guards the fields below
+	decoded    decodedEntries[Table]
+	lastReload int64 // the number of the last one that succeeded
 }
 
 func newTableRegistry(conn *conn, topics *topicCache, deletions *Deletions, opt Options) *TableRegistry {

@@ -56,6 +56,7 @@ func (reg *TableRegistry) Revalidate(ctx context.Context) {
 
 // refresh reloads the tables if any have changed.
 func (reg *TableRegistry) refresh(ctx context.Context) error {
+	tooEarly := reg.reloadsBegun.Load()
 	revision, _, err := reg.conn.readField(ctx, reg.conn.keys.tables(), revisionField)
 	if err != nil {
 		return fmt.Errorf("read tables' revision: %w", err)
@@ -63,7 +64,13 @@ func (reg *TableRegistry) refresh(ctx context.Context) error {
 	if cur := reg.current.Load(); isCurrent(cur.revision, revision, len(cur.all)) {
 		return nil
 	}
-	return reg.reload(ctx)
+
+	reg.mu.Lock()
+	defer reg.mu.Unlock()
+	if reg.lastReload > tooEarly { // Callers that have waited for the lock together share one reload.
+		return nil
+	}
+	return reg.reloadLocked(ctx)
 }
 
 // reloadTable rereads one cached table, and leaves the others to the next heartbeat. It reports false if the read
@@ -92,33 +99,52 @@ func (reg *TableRegistry) reloadTable(ctx context.Context, name string) bool {
 func (reg *TableRegistry) reload(ctx context.Context) error {
 	reg.mu.Lock()
 	defer reg.mu.Unlock()
+	return reg.reloadLocked(ctx)
+}
+
+func (reg *TableRegistry) reloadLocked(ctx context.Context) error {
+	number := reg.reloadsBegun.Add(1)
 	entries, err := reg.conn.readHash(ctx, reg.conn.keys.tables())
 	if err != nil {
 		return fmt.Errorf("read tables: %w", err)
 	}
+
+	reg.decoded.beginReload()
 	var tables, dropped []Table
 	for field, encoded := range entries {
-		folder, isDropped := strings.CutPrefix(field, ":dropped:")
-		if !isDropped && strings.HasPrefix(field, ":") {
+		if strings.HasPrefix(field, ":") && !strings.HasPrefix(field, droppedPrefix) {
 			continue
 		}
-		t, err := decodeTable(encoded)
-		matches := t.Name == field && t.DroppedMs == 0
-		if isDropped {
-			matches = t.folder() == folder && t.DroppedMs != 0
-		}
-		if err == nil && !matches {
-			err = fmt.Errorf("decode table: entry %q holds table %q at %s", field, t.Name, t.Location)
-		}
-		switch {
+		switch t, err := reg.decoded.get(field, encoded, decodeTableEntry); {
 		case err != nil:
 			reg.conn.log.Warn("ignoring an invalid table entry", "key", reg.conn.keys.tables(), "error", err)
-		case isDropped:
+		case t.DroppedMs != 0:
 			dropped = append(dropped, t)
 		default:
 			tables = append(tables, t)
 		}
 	}
 	reg.current.Store(newTableSnapshot(tables, dropped, entries[revisionField]))
+	reg.lastReload = number
 	return nil
+}
+
+// droppedPrefix and a dropped table's folder make its field.
+const droppedPrefix = ":dropped:"
+
+// decodeTableEntry is decodeTable for an entry that must hold the table that its field names.
+func decodeTableEntry(field, encoded string) (Table, error) {
+	t, err := decodeTable(encoded)
+	if err != nil {
+		return t, err
+	}
+
+	expected := t.Name
+	if t.DroppedMs != 0 {
+		expected = droppedPrefix + t.folder()
+	}
+	if field != expected {
+		return t, fmt.Errorf("decode table: entry %q holds table %q at %s", field, t.Name, t.Location)
+	}
+	return t, nil
 }

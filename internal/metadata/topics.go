@@ -39,7 +39,7 @@ func (ts *Topics) RefreshTopics(ctx context.Context) error { return ts.cache.ref
 func (ts *Topics) ReadAll(ctx context.Context) (topics []*Topic, err error) {
 	var stored storedTopics
 	err = redisconn.Durably(ctx, ts.conn.redis, ts.conn.keys.topics(), func() (err error) {
-		stored, err = ts.cache.readAll(ctx)
+		stored, err = ts.cache.readAll(ctx, ts.cache.decode)
 		return err
 	})
 	if len(stored.invalid) > 0 {

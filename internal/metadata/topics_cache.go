@@ -20,8 +20,9 @@ type topicCache struct {
 	// inBroker is set if this process leads logs. Any other leaves forgotten topics to the brokers and the recovery file.
 	inBroker bool
 
-	mu      sync.Mutex // serializes changes of current
+	mu      sync.Mutex // serializes changes of current, and guards decoded
 	current atomic.Pointer[topicSnapshot]
+	decoded decodedEntries[*Topic]
 }
 
 func newTopicCache(conn *conn, opt Options) *topicCache {
@@ -85,6 +86,7 @@ func (c *topicCache) setDefaults(defaults topicconfig.Dynamic) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.schema.SetDynamic(defaults)
+	c.decoded = decodedEntries[*Topic]{}
 	c.current.Store(c.snapshot().resolved(c.schema))
 }
 
@@ -120,7 +122,10 @@ func (c *topicCache) reload(ctx context.Context) error {
 }
 
 func (c *topicCache) reloadLocked(ctx context.Context) error {
-	stored, err := c.readAll(ctx)
+	c.decoded.beginReload()
+	decode := func(name, encoded string) (*Topic, error) { return c.decoded.get(name, encoded, c.decode) }
+
+	stored, err := c.readAll(ctx, decode)
 	if err != nil {
 		return err
 	}
@@ -128,7 +133,7 @@ func (c *topicCache) reloadLocked(ctx context.Context) error {
 		if err := c.storeAgain(ctx, forgotten); err != nil {
 			return err
 		}
-		stored, err = c.readAll(ctx)
+		stored, err = c.readAll(ctx, decode)
 		if err != nil {
 			return err
 		}
@@ -148,7 +153,7 @@ type storedTopics struct {
 	revision, lastID string
 }
 
-func (c *topicCache) readAll(ctx context.Context) (storedTopics, error) {
+func (c *topicCache) readAll(ctx context.Context, decode func(name, encoded string) (*Topic, error)) (storedTopics, error) {
 	entries, err := c.conn.readHash(ctx, c.conn.keys.topics())
 	if err != nil {
 		return storedTopics{}, fmt.Errorf("read topics: %w", err)
@@ -159,7 +164,7 @@ func (c *topicCache) readAll(ctx context.Context) (storedTopics, error) {
 		if strings.HasPrefix(name, ":") {
 			continue
 		}
-		if t, err := c.decode(name, encoded); err != nil {
+		if t, err := decode(name, encoded); err != nil {
 			stored.invalid = append(stored.invalid, err)
 		} else {
 			stored.topics = append(stored.topics, t)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
@@ -122,24 +123,36 @@ func (s *Source) Tables(ctx context.Context, wanted func(table, topic string) bo
 	if err != nil {
 		return nil, err
 	}
+	shown := func(table, topic string) bool { return wanted(table, topic) && !s.hides(topic) }
+	isOther := func(location string) bool { // Only the store knows the topic of a table that Redis does not list.
+		entry, registered := known.byLocation[location]
+		return registered && !shown(entry.Name, entry.Topic)
+	}
+
 	var list []*Table
-	err = remote.Discover(ctx, s.Settings, s.Store, func(f *remote.Found) error {
+	var reading errgroup.Group
+	reading.SetLimit(remote.ConcurrentReads)
+	err = remote.DiscoverExcept(ctx, s.Settings, s.Store, isOther, func(f *remote.Found) error {
 		entry, registered := known.byLocation[f.Location]
 		delete(known.byLocation, f.Location)
 		if registered {
 			f.Name = entry.Name
 			f.Topic = cmp.Or(f.Topic, entry.Topic)
 		}
-		if wanted(f.Name, f.Topic) && !s.hides(f.Topic) {
-			list = append(list, s.table(ctx, f, known, registered))
+		if shown(f.Name, f.Topic) {
+			t := new(Table)
+			list = append(list, t)
+			reading.Go(func() error {
+				*t = *s.table(ctx, f, known, registered)
+				return nil
+			})
 		}
 		return nil
 	})
-	if err != nil {
+	if err := cmp.Or(reading.Wait(), err); err != nil {
 		return nil, err
 	}
 
-	shown := func(table, topic string) bool { return wanted(table, topic) && !s.hides(topic) }
 	for _, entry := range known.byLocation { // registered, but not in the store
 		if shown(entry.Name, entry.Topic) {
 			t := &Table{

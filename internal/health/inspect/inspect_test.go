@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -223,6 +224,40 @@ func TestTableIsShownBesideItsLog(t *testing.T) {
 	}
 	if r := w.verify(); len(r.Problems)+len(r.Holes) != 0 || r.Rows != 150 || r.Compared != 0 {
 		t.Errorf("verified without Redis: %+v", r)
+	}
+}
+
+// watchedStore fails a test that reads below a location.
+type watchedStore struct {
+	objstore.Store
+	t         *testing.T
+	forbidden string
+}
+
+func (s watchedStore) Read(ctx context.Context, location string) ([]byte, error) {
+	if strings.HasPrefix(location, s.forbidden) {
+		s.t.Errorf("%s was read", location)
+	}
+	return s.Store.Read(ctx, location)
+}
+
+func TestFindReadsNoOtherTable(t *testing.T) {
+	w := newFixture(t)
+	other := metadata.Table{Name: "u", Topic: "u", TopicID: uuid.New(), Location: w.source.NamespaceFolder() + "u-0198c0de-00000002"}
+	table := tables.Open(&chain.Chain{Store: w.source.Store, Hint: chain.NoHint{}, Location: other.Location, Now: time.Now})
+	if err := table.Create(t.Context(), tables.Incarnation{Topic: "u", ID: other.TopicID.String()}, nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.source.Metadata.Table(t.Context(), other); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := w.source.All(t.Context()); err != nil || len(all) != 2 {
+		t.Fatal(all, err)
+	}
+
+	w.source.Store = watchedStore{w.source.Store, t, other.Location}
+	if got := w.inspectTable(); got.Name != "t" || got.State != StateLive {
+		t.Errorf("found %+v", got)
 	}
 }
 

@@ -21,10 +21,11 @@ type logReader struct {
 	keys       redisstream.Keys
 	from, end  int64 // the range to read; begin narrows it to what Redis serves
 
-	records   *stored.Reader // nil before the first read
-	ended     bool           // page is the last one
-	overtaken bool           // some of the range has left Redis
-	page      []stored.Record
+	records   *stored.Reader  // nil before the first read
+	ended     bool            // page is the last one
+	overtaken bool            // some of the range has left Redis
+	page      []stored.Record // the unread part of buffer
+	buffer    []stored.Record
 	arena     stored.Arena // holds the page's bytes
 
 	values       stored.ValueDecoder
@@ -77,8 +78,9 @@ func (l *logReader) skip(ctx context.Context, to int64) (skipped bool, err error
 	}
 }
 
-// each calls do for the remaining records that were not aborted.
+// each calls do for the remaining records that were not aborted. A record is valid until do returns.
 func (l *logReader) each(ctx context.Context, do func(*record.Record) error) error {
+	var r record.Record
 	for {
 		head, err := l.head(ctx)
 		if err != nil || head == nil {
@@ -89,7 +91,7 @@ func (l *logReader) each(ctx context.Context, do func(*record.Record) error) err
 			continue
 		}
 
-		r := head.Record
+		r = head.Record
 		r.Value, err = l.value(ctx, head)
 		if err != nil {
 			return err
@@ -186,7 +188,9 @@ func (l *logReader) head(ctx context.Context) (*stored.Record, error) {
 			return nil, nil
 		}
 		l.arena.Reset()
+		l.buffer = l.buffer[:0]
 		more, err := l.records.Read(ctx, l.add)
+		l.page = l.buffer
 		// The table has these offsets, so their segment may have been dropped, and their L0 object collected.
 		gone := errors.Is(err, stored.ErrSegmentMissing) || errors.Is(err, l0.ErrMissing)
 		if err != nil && !gone {
@@ -217,9 +221,8 @@ func (l *logReader) begin(ctx context.Context) error {
 	return nil
 }
 
-// add copies a record into the page.
+// add copies a record into the buffer.
 func (l *logReader) add(r *stored.Record) {
-	kept := *r
-	l.arena.Keep(&kept.Record)
-	l.page = append(l.page, kept)
+	l.buffer = append(l.buffer, *r)
+	l.arena.Keep(&l.buffer[len(l.buffer)-1].Record)
 }

@@ -16,8 +16,12 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 )
 
-// maxMisfitBytes bounds the text of a listed value.
-const maxMisfitBytes = 80
+const (
+	// maxMisfitBytes bounds the text of a listed value.
+	maxMisfitBytes = 80
+	// sampleRecords is how many uncopied records decide the types of new columns together.
+	sampleRecords = 200_000
+)
 
 var errEnoughMisfits = errors.New("the limit is reached")
 
@@ -56,16 +60,23 @@ func (m *misfitScan) partition(ctx context.Context, p *Part) error {
 	if err != nil {
 		return err
 	}
-	return m.uncopied(ctx, p, func(r *record.Record) error { return m.check(ctx, p.Partition, &datafile.Row{Record: *r}) })
+
+	var row datafile.Row
+	return m.uncopied(ctx, p, func(r *record.Record) error {
+		row.Record = *r
+		return m.check(ctx, p.Partition, &row)
+	})
 }
 
-// learnUncopied chooses the types of new columns from all uncopied records at once, as a live table does. The scan reads
+// learnUncopied chooses the types of new columns from many uncopied records at once, as a live table does. The scan reads
 // these records again, and reports any failure.
 func (m *misfitScan) learnUncopied(ctx context.Context) {
 	m.shredder.Learn(ctx, m.source.Columns.Schemas, func(yield func(*record.Record) bool) {
+		left := sampleRecords
 		for _, p := range m.table.Partitions {
 			err := m.uncopied(ctx, &p, func(r *record.Record) error {
-				if !yield(r) {
+				left--
+				if !yield(r) || left == 0 {
 					return io.EOF
 				}
 				return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
 // Reports makes the reports of package reportwire, without the topics that access hides. It is safe for concurrent use.
@@ -46,6 +48,7 @@ func (h *configHandler) describeReport(c *call, name string) kmsg.Response {
 func (h *configHandler) encodeReport(c *call, name string) (_ []byte, err error) {
 	ctx, cancel := context.WithTimeout(c.ctx, reportwire.Timeout)
 	defer cancel()
+	go cancelIfClosed(ctx, c.req.Conn.Closed, cancel)
 
 	table, isTable := strings.CutPrefix(name, reportwire.TablePrefix)
 	query, isMisfits := strings.CutPrefix(name, reportwire.MisfitsPrefix)
@@ -81,4 +84,13 @@ func (h *configHandler) encodeReport(c *call, name string) (_ []byte, err error)
 		return nil, refuse(kerr.InvalidRequest, "%v", err)
 	}
 	return json.Marshal(report)
+}
+
+// cancelIfClosed ends a report whose client has gone. It polls the socket, since the connection's reader makes the report.
+func cancelIfClosed(ctx context.Context, isClosed func() bool, cancel context.CancelFunc) {
+	for wait.Sleep(ctx, time.Second) {
+		if isClosed() {
+			cancel()
+		}
+	}
 }

@@ -3,7 +3,9 @@ package api
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -95,6 +97,26 @@ func TestAJobOutlastsItsRequests(t *testing.T) {
 	if len(commands.started) != 1 {
 		t.Errorf("%d jobs were started, want 1", len(commands.started))
 	}
+}
+
+func TestAReportEndsWithItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var closed atomic.Bool
+		ctx, cancel := context.WithTimeout(t.Context(), reportwire.Timeout)
+		defer cancel()
+		go cancelIfClosed(ctx, closed.Load, cancel)
+
+		time.Sleep(time.Minute)
+		if ctx.Err() != nil {
+			t.Fatal("the report has ended although its client waits")
+		}
+
+		closed.Store(true)
+		<-ctx.Done()
+		if ctx.Err() != context.Canceled {
+			t.Errorf("the report has run until %v", ctx.Err())
+		}
+	})
 }
 
 func TestAJobEndsWithItsConnectionOrTheNextJob(t *testing.T) {

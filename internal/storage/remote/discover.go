@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
@@ -16,6 +17,9 @@ import (
 
 // ServedFolder, beside the tables, holds the key with which brokers sign the credentials for their files.
 const ServedFolder = "_served"
+
+// ConcurrentReads is how many tables a survey of the store reads at a time, to hide its round trips.
+const ConcurrentReads = 8
 
 // Found is a table that was discovered in a namespace's folder, without Redis.
 type Found struct {
@@ -45,16 +49,25 @@ func DiscoverExcept(
 	if err != nil {
 		return err
 	}
-	for _, location := range slices.DeleteFunc(locations, skip) {
-		f := DiscoverAt(ctx, s, objects, location)
-		if errors.Is(f.Err, chain.ErrNoTable) {
-			continue
+
+	for some := range slices.Chunk(slices.DeleteFunc(locations, skip), ConcurrentReads) {
+		found := make([]*Found, len(some))
+		var reading sync.WaitGroup
+		for i, location := range some {
+			reading.Go(func() { found[i] = DiscoverAt(ctx, s, objects, location) })
 		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if err := each(f); err != nil {
-			return err
+		reading.Wait()
+
+		for _, f := range found {
+			if errors.Is(f.Err, chain.ErrNoTable) {
+				continue
+			}
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err := each(f); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

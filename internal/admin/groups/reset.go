@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
@@ -17,29 +19,44 @@ import (
 // unchanged.
 func Reset(ctx context.Context, kafka *kgo.Client, names []string, o ResetOptions) ([]NewOffset, error) {
 	client := kadm.NewClient(kafka)
-	all := []NewOffset{}
-	var problems []error
-	for _, name := range names {
-		r := resetter{ResetOptions: o, kafka: kafka, client: client}
-		plan, err := r.planReset(ctx, name)
-		if err == nil && o.Execute && r.Share {
-			err = resetShare(ctx, client, name, plan)
-		} else if err == nil && o.Execute {
-			err = commit(ctx, client, name, plan)
-		}
-		if err != nil {
-			problems = append(problems, err)
-			continue
-		}
-		all = append(all, plan...)
+	plans := make([][]NewOffset, len(names))
+	problems := make([]error, len(names))
+
+	var running errgroup.Group
+	running.SetLimit(concurrentResets)
+	for i, name := range names {
+		running.Go(func() error {
+			r := resetter{ResetOptions: o, kafka: kafka, client: client}
+			plans[i], problems[i] = r.reset(ctx, name)
+			return nil
+		})
 	}
-	return all, errors.Join(problems...)
+	_ = running.Wait() // The errors are in problems.
+
+	return append([]NewOffset{}, slices.Concat(plans...)...), errors.Join(problems...)
 }
+
+// concurrentResets lets several groups share each round trip, and each wait for the broker's disk.
+const concurrentResets = 16
 
 type resetter struct {
 	ResetOptions
 	kafka  *kgo.Client
 	client *kadm.Client
+}
+
+// reset returns the new offsets of one group, or none with an error.
+func (r *resetter) reset(ctx context.Context, group string) ([]NewOffset, error) {
+	plan, err := r.planReset(ctx, group)
+	if err == nil && r.Execute && r.Share {
+		err = resetShare(ctx, r.client, group, plan)
+	} else if err == nil && r.Execute {
+		err = commit(ctx, r.client, group, plan)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return plan, nil
 }
 
 // planReset computes the new offsets of one group. It sets Share to the type of a group that exists.

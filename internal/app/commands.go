@@ -50,7 +50,13 @@ func (c commands) RewriteStatus(ctx context.Context, topic string) (any, error) 
 }
 
 func (c commands) ChangeRewrite(ctx context.Context, topic string, cancel bool) (any, error) {
-	return c.withRewriter(ctx, topic, func(r merge.Rewriter) (merge.RewriteStatus, error) { return r.Change(ctx, cancel) })
+	status, err := c.withRewriter(ctx, topic, func(r merge.Rewriter) (merge.RewriteStatus, error) { return r.Change(ctx, cancel) })
+
+	p := c.reports.parts
+	if t := topicNamed(p.store, topic); err == nil && !cancel && t != nil {
+		_ = p.requestCopy(ctx, t) // It wakes the worker, which otherwise begins at its next tick.
+	}
+	return status, err
 }
 
 func (c commands) withRewriter(

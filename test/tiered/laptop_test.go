@@ -39,6 +39,28 @@ func (l laptop) expect(line string, code int, texts ...string) string {
 	return out
 }
 
+func TestARewriteDoesNotWaitForTheNextTick(t *testing.T) {
+	t.Parallel()
+	redis := redistest.Start(t)
+	store := "--korvet.storage.remote.path=file://" + t.TempDir()
+	broker := harness.Start(t, harness.Options{Own: true, Redis: redis, Args: []string{
+		store, "--korvet.storage.worker.tick-interval=1h", "--korvet.storage.worker.lease-duration=2h",
+	}})
+	user, viaBroker := laptop{t, t.TempDir()}, " -b "+broker.Addr
+
+	user.expect("topics create trips --table json --config remote.storage.iceberg.target.lag.ms=1000"+viaBroker, 0)
+	if out, ok := user.try(`{"city":"Rome"}`, "produce trips"+viaBroker, 0); !ok {
+		t.Fatal(out)
+	}
+	redistest.Eventually(t, "the copy", func() bool {
+		_, ok := user.try("", "tables verify trips"+viaBroker, 0, "1 file and 1 row")
+		return ok
+	})
+
+	user.expect("tables rewrite trips --timeout 2m"+viaBroker, 0, "rewrote 1 file")
+	user.expect("tables rewrite trips --timeout 2m --korvet.redis.uri="+redis.URI()+" "+store, 0, "rewrote 1 file")
+}
+
 func TestAProfileIsEnoughOnASecuredClusterAndItsACLsApply(t *testing.T) {
 	t.Parallel()
 	ca, redis := securitytest.NewCA(t), redistest.Start(t)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 
+	"github.com/google/uuid"
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/backend"
@@ -16,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 )
 
 // ErrNoTier means that a command needs a remote tier, and none is configured.
@@ -99,4 +101,9 @@ func (s *Storage) Metadata(version string) *metadata.Restorer {
 	return &metadata.Restorer{
 		Redis: s.Redis, Namespace: s.cfg.Namespace, CreatedBy: "korvet " + version, Stale: s.cfg.Broker.StaleAfter,
 	}
+}
+
+// WakeWorker asks a topic's storage worker for a copy and a tick. If the request is lost, the worker keeps to its schedule.
+func (s *Storage) WakeWorker(ctx context.Context, topic uuid.UUID) {
+	_ = activity.RequestCopy(ctx, activity.RedisStream{Client: s.Messages.Client}, s.cfg.Namespace, topic)
 }

@@ -121,7 +121,8 @@ func (r brokerRewriter) Status(ctx context.Context) (merge.RewriteStatus, error)
 // directRewriter records its changes in the audit log, as a broker would.
 type directRewriter struct {
 	merge.Rewriter
-	cfg *config.Config
+	cfg        *config.Config
+	wakeWorker func(context.Context)
 }
 
 func (r directRewriter) Change(ctx context.Context, cancel bool) (merge.RewriteStatus, error) {
@@ -132,6 +133,9 @@ func (r directRewriter) Change(ctx context.Context, cancel bool) (merge.RewriteS
 
 	status, err := r.Rewriter.Change(ctx, cancel)
 	direct.Audit(ctx, r.cfg, direct.Change(action, "table", r.Topic), err)
+	if err == nil && !cancel {
+		r.wakeWorker(ctx)
+	}
 	return status, err
 }
 
@@ -150,7 +154,10 @@ func (f *rewriteFlags) applyDirectly(
 	if err != nil {
 		return rewriteReport{}, err
 	}
-	return f.apply(ctx, e, directRewriter{merge.Rewriter{Table: table.Table, Topic: table.Topic.Name}, c})
+	return f.apply(ctx, e, directRewriter{
+		Rewriter: merge.Rewriter{Table: table.Table, Topic: table.Topic.Name}, cfg: c,
+		wakeWorker: func(ctx context.Context) { storage.WakeWorker(ctx, table.Topic.ID) },
+	})
 }
 
 func (f *rewriteFlags) apply(ctx context.Context, e *process.Env, table rewriter) (rewriteReport, error) {
@@ -169,7 +176,7 @@ func (f *rewriteFlags) apply(ctx context.Context, e *process.Env, table rewriter
 
 // awaitRewrite reads the table every second, until no file is left.
 func awaitRewrite(ctx context.Context, e *process.Env, table rewriter, left merge.Unrewritten) error {
-	status := progress.Start(e, "waiting for the storage worker's next tick")
+	status := progress.Start(e, "waiting for the storage worker")
 	defer status.Stop()
 
 	progressed := time.Now()

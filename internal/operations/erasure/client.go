@@ -82,8 +82,12 @@ func (c *Client) ReadLogs(ctx context.Context) (map[int32]*redisstream.Partition
 func (c *Client) Await(
 	ctx context.Context, e *expunge.Erasure, grace time.Duration, progress func(string),
 ) (_ *tables.State, failure error) {
-	// Reported activity makes the worker read an idle table at its next tick. Without it, that takes longer.
-	reporter := activity.NewReporter(activity.RedisStream{Client: c.Messages.Client}, c.Namespace, "erase")
+	// The request for a copy wakes the worker. In case it is lost, reported activity makes the worker read an idle table at its
+	// next tick.
+	stream := activity.RedisStream{Client: c.Messages.Client}
+	_ = activity.RequestCopy(ctx, stream, c.Namespace, c.Topic.ID)
+	reporter := activity.NewReporter(stream, c.Namespace, "erase")
+
 	for {
 		s, err := c.Table.State(ctx)
 		if ctx.Err() != nil {

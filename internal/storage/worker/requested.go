@@ -11,8 +11,8 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
-// forRequests seals and copies the topics that a live table or the console has asked for, ahead of their target lag. It
-// also asks for a tick, because a live table requests a copy when it has begun a backfill.
+// forRequests seals and copies the topics that a live table, the console or a command has asked for, ahead of their target lag. It
+// also asks for a tick, because a copy is requested when a backfill, a rewrite or an erasure begins.
 func (r *passRunner) forRequests(ctx context.Context) error {
 	requested := r.requests.Take()
 	if requested == nil {

@@ -24,10 +24,10 @@ const (
 func valueOf(typeName, text string) string { return sqltext.Data(text) + "::" + typeName }
 
 // listOf returns SQL for a list, in which nil is NULL. It passes the elements as strings in one JSON text, which DuckDB
-// reads much faster than a list in SQL.
+// reads much faster than a list in SQL. The text is a column, because DuckDB takes three times as long to cast a constant.
 func listOf(typeName string, texts []*string) string {
 	encoded, _ := json.Marshal(append([]*string{}, texts...)) // Strings always encode.
-	return valueOf("JSON::VARCHAR[]::"+typeName+"[]", string(encoded))
+	return "(SELECT text::JSON::VARCHAR[]::" + typeName + "[] FROM (VALUES (" + sqltext.Data(string(encoded)) + ")) AS list(text))"
 }
 
 // Variable returns the SQL that reads a variable.

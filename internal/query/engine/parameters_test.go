@@ -71,7 +71,9 @@ func TestWrongParametersAreRefused(t *testing.T) {
 func FuzzStatement(f *testing.F) {
 	f.Add("EXPLAIN ANALYZE SELECT ?, $2, 'é'", `["a'\n", [1.5, null, -2]]`)
 	f.Add("SELECT $a /* ? */, $b", `{"a": {"base64": "/w=="}, "B": [null]}`)
-	harmless := regexp.MustCompile(`^(NULL|\[(NULL,?)*\]|system\.decode\(system\.unhex\('[0-9a-f]*'\)\)(::[A-Z0-9(),]+(\[\])?)+)$`)
+	const data, casts = `system\.decode\(system\.unhex\('[0-9a-f]*'\)\)`, `(::[A-Z0-9(),]+(\[\])?)+`
+	const list = `\(SELECT text` + casts + ` FROM \(VALUES \(` + data + `\)\) AS list\(text\)\)`
+	harmless := regexp.MustCompile(`^(NULL|\[(NULL,?)*\]|` + data + casts + `|` + list + `)$`)
 
 	f.Fuzz(func(t *testing.T, query, parameters string) {
 		s, err := newStatement(Query{Text: query, Parameters: []byte(parameters)}, &Settings{})

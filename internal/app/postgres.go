@@ -95,7 +95,7 @@ func (h *httpService) refusePostgres(ctx context.Context) error {
 }
 
 func (h *httpService) postgresTables() catalog.Source {
-	return catalog.Source{TableNames: h.catalog.TableNames, LoadTable: h.queries.LoadTable}
+	return catalog.Source{TableNames: h.catalog.TableNames, LoadTable: h.queries.LoadTable, ListColumns: h.queries.ListColumns}
 }
 
 // explainMissingTable implements postgres.Options.ExplainMissing.

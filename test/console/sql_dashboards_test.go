@@ -32,6 +32,26 @@ func TestASharedResultIsCurrentAndNeedsItsReadersRights(t *testing.T) {
 	}
 }
 
+func TestARepeatedListingHasNewColumnsAndNoneOfHiddenTables(t *testing.T) {
+	admin, alice, _ := startWithACLs(t, 1, withDuckDB(t)...)
+	admin.createTableWith("orders", `{"c_price":1}`)
+	admin.createTableWith("salaries", `{"c_amount":7}`)
+
+	listing := postQuery("SELECT string_agg(column_name, ' ' ORDER BY column_name) FROM information_schema.columns " +
+		"WHERE table_schema = 'korvet_live' AND starts_with(column_name, 'c_')")
+	for range 2 {
+		admin.expect(listing, 200, `[["c_amount c_price"]]`)
+	}
+	alice.await(listing, `[["c_price"]]`)
+
+	admin.expect(`POST /topics/orders/messages {"value":"{\"c_tax\":1}"}`, 200)
+	admin.expect(listing, 200, `[["c_amount c_price c_tax"]]`)
+
+	admin.expect("DELETE /topics/salaries", 200)
+	admin.await(`POST /topics {"topic":"salaries","configs":{"remote.storage.enable":"true"}}`, "salaries")
+	admin.expect(listing, 200, `[["c_price c_tax"]]`)
+}
+
 func TestQueriesOfACompactedTableWriteNoFiles(t *testing.T) {
 	p, a := start(t, harness.Profile{FileTier: true, Args: append(withDuckDB(t), quickTicks)})
 	a.expect(`POST /topics {"topic":"stock","partitions":3,"configs":{"cleanup.policy":"compact","remote.storage.enable":"true",`+

@@ -33,6 +33,9 @@ const (
 	CopyHeader = "X-Korvet-Copy"
 	// CopyComplete is a value of CopyHeader.
 	CopyComplete = "complete"
+	// ColumnsHeader comes with a table that the broker loads for itself, and changes whenever the table's columns may. A
+	// request that repeats the current value gets the status 304.
+	ColumnsHeader = "X-Korvet-Columns"
 	// CauseHeader repeats why a request for a file has failed, because the response to HEAD has no body.
 	CauseHeader = "X-Korvet-Cause"
 )

@@ -6,6 +6,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/apache/iceberg-go"
 	"github.com/sqlc-dev/oliphant/ast"
 	"golang.org/x/sync/semaphore"
 
@@ -24,6 +25,8 @@ type Source struct {
 	TableNames func(ctx context.Context) ([]string, error)
 	// LoadTable is engine.Engine.LoadTable.
 	LoadTable func(ctx context.Context, name string, isLive bool) (*engine.Table, error)
+	// ListColumns is engine.Engine.ListColumns.
+	ListColumns func(ctx context.Context, name string, isLive bool) ([]iceberg.NestedField, error)
 }
 
 // Catalog is safe for concurrent use.

@@ -40,6 +40,14 @@ func (s *source) loadTable(_ context.Context, name string, isLive bool) (*engine
 	return &engine.Table{Columns: []iceberg.NestedField{{ID: 1, Name: "id", Type: iceberg.PrimitiveTypes.Int64}}}, nil
 }
 
+func (s *source) listColumns(ctx context.Context, name string, isLive bool) ([]iceberg.NestedField, error) {
+	table, err := s.loadTable(ctx, name, isLive)
+	if err != nil {
+		return nil, err
+	}
+	return table.Columns, nil
+}
+
 func noViews(viewcatalog.Use) (*viewcatalog.Reader, error) { return nil, nil }
 
 // compile returns the texts that travel beside a query.
@@ -54,7 +62,7 @@ func (s *source) compile(t *testing.T, query string, use Use, texts ...string) (
 	}
 
 	env := &builtin.Env{}
-	reading := New(Source{s.tableNames, s.loadTable}).Read(t.Context(), Session{ReadViews: noViews}, env, Statement{parsed.Tree, parameters, use})
+	reading := New(Source{s.tableNames, s.loadTable, s.listColumns}).Read(t.Context(), Session{ReadViews: noViews}, env, Statement{parsed.Tree, parameters, use})
 	_, err = parsed.Compile(env, reading, parameters)
 	return fmt.Sprint(env.Variables), err
 }

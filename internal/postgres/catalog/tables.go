@@ -217,11 +217,11 @@ func (r *Reading) columnsOf(ctx context.Context, t *table) (columns []column, _ 
 }
 
 func (r *Reading) topicColumns(ctx context.Context, t *table) (fields []types.Field, _ error) {
-	loaded, err := r.source.LoadTable(ctx, t.name, t.schema == liveSchema)
+	columns, err := r.source.ListColumns(ctx, t.name, t.schema == liveSchema)
 	if err != nil {
 		return nil, err
 	}
-	for _, field := range loaded.Columns {
+	for _, field := range columns {
 		fields = append(fields, types.Field{Name: field.Name, Type: typeOf(field.Type)})
 	}
 	return fields, nil

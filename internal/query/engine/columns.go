@@ -128,9 +128,13 @@ func (x *execution) loadListed(names []tableName) ([]*Table, error) {
 	loads.SetLimit(concurrentLoads)
 	tables := make([]*Table, len(names))
 	for i, name := range names {
-		loads.Go(func() (err error) {
-			if ctx.Err() == nil {
-				tables[i], err = x.engine.LoadTable(ctx, name.Name, name.Schema != x.settings.Namespace)
+		loads.Go(func() error {
+			if ctx.Err() != nil {
+				return nil
+			}
+			columns, err := x.engine.ListColumns(ctx, name.Name, name.Schema != x.settings.Namespace)
+			if err == nil {
+				tables[i] = &Table{Namespace: name.Schema, Name: name.Name, Columns: columns}
 			}
 			if errors.Is(err, ErrStoreDown) {
 				return err

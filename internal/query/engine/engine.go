@@ -94,6 +94,7 @@ type Engine struct {
 	jobs      jobs
 	sizes     *recentSizes
 	answers   *answers
+	columns   *columnCache
 	store     storeWatch
 	spools    *spool.Store // has the rows that cursors have not read yet
 }
@@ -103,6 +104,7 @@ func New(s Settings) *Engine {
 	e := &Engine{settings: s, scheduler: schedule.New(s.Concurrent)}
 	e.sizes = newRecentSizes()
 	e.answers = newAnswers(s.MemoryBytes / answerShare)
+	e.columns = newColumnCache()
 	e.store.check = s.CheckStore
 	e.pool.settings = &e.settings
 	e.spools = spool.NewStore(spool.Settings{MemoryBytes: 2 * s.MaxBytes, DiskBytes: s.SpillBytes, Dir: s.SpillDir, SpareDisk: s.SpareDisk})

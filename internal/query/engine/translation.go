@@ -1,16 +1,13 @@
 package engine
 
 import (
-	"context"
 	"errors"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/query/backfill"
 	"github.com/korvet-io/korvet/internal/query/catalogrelay"
@@ -37,58 +34,6 @@ type Translation struct {
 
 // ErrTableChanged is the Cause of a failure that a new translation cures.
 var ErrTableChanged = errors.New("the columns of a table have changed since the query was read: run it again")
-
-// Table is a live or a copied table, as a query would see it.
-type Table struct {
-	Namespace, Name string // as they were asked for
-	Columns         []iceberg.NestedField
-	Stored          *catalogrelay.Table
-}
-
-// SQL returns the table's name in a query.
-func (t *Table) SQL() string {
-	return sqltext.Identifier(t.Namespace) + "." + sqltext.Identifier(t.Name)
-}
-
-// LoadTable reads a table's columns with the rights of the caller in ctx, without DuckDB. Its errors are of the type
-// *Error, and have MissingTable if the caller sees no such table.
-func (e *Engine) LoadTable(ctx context.Context, name string, isLive bool) (*Table, error) {
-	t := &Table{Namespace: e.settings.Namespace, Name: name}
-	if isLive {
-		t.Namespace += endpoint.LiveSuffix
-	}
-	missing := &Error{Kind: Invalid, Message: "there is no such table", MissingTable: name}
-	if strings.ContainsAny(name, pathCharacters) || strings.Trim(name, ".") == "" {
-		return nil, missing
-	}
-
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer e.store.during(cancel)()
-
-	path := "/v1/namespaces/" + url.PathEscape(t.Namespace) + "/tables/" + url.PathEscape(name)
-	request, err := http.NewRequestWithContext(endpoint.WithQuery(ctx), http.MethodGet, "http://localhost"+path, nil)
-	if err != nil {
-		return nil, missing
-	}
-	response := &heldResponse{header: http.Header{}, status: http.StatusOK}
-	e.settings.Catalog.ServeHTTP(response, request)
-
-	switch {
-	case ctx.Err() != nil:
-		return nil, errorOfEnd(ctx)
-	case response.status == http.StatusNotFound:
-		return nil, missing
-	case response.status != http.StatusOK:
-		return nil, failure(kindOfStatus(response.status), "%s", catalogrelay.ErrorMessage(response.Bytes()))
-	}
-
-	t.Stored, t.Columns, err = backfill.ShownColumns(response.Bytes())
-	if err != nil {
-		return nil, failure(Failed, "%v", err)
-	}
-	return t, nil
-}
 
 // checkColumns refuses a loaded table that differs from the one that the translation was written for.
 func (v *visit) checkColumns(urlPath string, response *heldResponse) error {

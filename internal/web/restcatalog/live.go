@@ -80,6 +80,9 @@ func (c *Catalog) loadLive(q *call) error {
 	if err != nil {
 		return err
 	}
+	if c.confirmColumns(q, entry, view.Location) {
+		return nil
+	}
 
 	raw, err := c.liveMetadata(q, entry, view)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/endpoint"
@@ -127,11 +128,35 @@ func (c *Catalog) loadTable(q *call) error {
 	if err != nil {
 		return err
 	}
+	if c.confirmColumns(q, entry, s.MetadataLocation()) {
+		return nil
+	}
+
 	raw, err := c.copiedMetadata(q, entry, s)
 	if err != nil {
 		return err
 	}
 	return c.writeTable(q, entry, s.MetadataLocation(), raw)
+}
+
+// confirmColumns implements endpoint.ColumnsHeader, and reports whether it has responded.
+func (c *Catalog) confirmColumns(q *call, entry metadata.Table, location string) bool {
+	ctx := q.r.Context()
+	if !endpoint.IsQuery(ctx) {
+		return false
+	}
+	topic := c.topicOf(ctx, entry) // Its settings decide whether a column awaits a backfill.
+	if topic == nil {
+		return false
+	}
+
+	tag := etag(location, strconv.AppendInt(nil, topic.Version, 10))
+	q.w.Header().Set(endpoint.ColumnsHeader, tag)
+	if q.r.Header.Get(endpoint.ColumnsHeader) != tag {
+		return false
+	}
+	q.w.WriteHeader(http.StatusNotModified)
+	return true
 }
 
 // writeTable responds with a table's metadata, unless the client has it.

@@ -35,11 +35,11 @@ both() {
 
 measure() {
   case $1 in
-    table) both -measures table -table-events flat -table-records 2000000 -jvm-warmup 5 ;;
-    traffic) both -measures lz4,large,backlog -sizes 1024 -records 1024=300000 -jvm-warmup 12 ;;
-    small) both -measures lz4,encoded,backlog -sizes 100 -records 100=2000000 -jvm-warmup 8 ;;
+    table) both -measures table -table-events flat -table-records 2000000 ;;
+    traffic) both -measures lz4,large,backlog -sizes 1024 -records 1024=300000 ;;
+    small) both -measures lz4,encoded,backlog -sizes 100 -records 100=2000000 ;;
     replicated)
-      local load=(-replicated -measures 'lz4,large' -sizes 1024 -records '1024=200000' -jvm-warmup 15)
+      local load=(-replicated -measures 'lz4,large' -sizes 1024 -records '1024=200000')
       bench -systems init,kafka "${load[@]}"
       bench -systems korvet,kafka "${load[@]}"
       ;;

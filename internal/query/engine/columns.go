@@ -41,29 +41,40 @@ func (x *execution) listColumns() error {
 		x.hasListing = true
 	}
 
-	const listed = `(SELECT unnest(from_json(text, '[{"schema": "VARCHAR", "table": "VARCHAR", "name": "VARCHAR", ` +
-		`"position": "INTEGER", "doc": "VARCHAR", "required": "BOOLEAN", "kind": "VARCHAR"}]'), max_depth := 2) ` +
-		`FROM (SELECT getvariable('listed columns') AS text))`
+	const listed = `(SELECT unnest(from_json(text, '[{"schema": "VARCHAR", "table": "VARCHAR", "columns": [{"name": "VARCHAR", ` +
+		`"position": "INTEGER", "doc": "VARCHAR", "required": "BOOLEAN", "kind": "INTEGER"}]}]'), max_depth := 2) ` +
+		`FROM (SELECT getvariable('listed tables') AS text))`
 	catalog := "database_name = " + sqltext.Literal(sqltext.CatalogAlias(x.settings.Namespace))
+
+	// A table that was not loaded in time fails the query when its columns are unnested. DuckDB applies filters on a table's
+	// name before that, so a query about other tables still gets its answer.
+	const late = `error('there was no time to load the columns of ' || l.schema || '.' || l."table" || ` +
+		`': filter by table_name, use DESCRIBE, or run the query again, which keeps the tables that are loaded')`
+	columns := `(SELECT t.*, unnest(list_transform(coalesce(l.columns, ` + late + `),` +
+		` lambda c: {c: c, facts: getvariable('listed kinds')[c.kind]}), max_depth := 2)` +
+		` FROM listed l JOIN system.main.duckdb_tables() t ON t.` + catalog + ` AND t.schema_name = l.schema AND t.table_name = l."table")`
+
 	return x.session.do("list the columns", "CREATE OR REPLACE TEMP MACRO duckdb_columns() AS TABLE WITH listed AS "+listed+
-		` FROM system.main.duckdb_columns() c ANTI JOIN listed l ON `+catalog+` AND schema_name = l.schema AND table_name = l."table"`+
+		` FROM system.main.duckdb_columns() ANTI JOIN listed l ON `+catalog+` AND schema_name = l.schema AND table_name = l."table"`+
 		` UNION ALL (SELECT facts.* REPLACE (t.database_name AS database_name, t.database_oid AS database_oid,`+
 		` t.schema_name AS schema_name, t.schema_oid AS schema_oid, t.table_name AS table_name, t.table_oid AS table_oid,`+
-		` l.name AS column_name, l.position AS column_index, nullif(l.doc, '') AS comment, NOT l.required AS is_nullable)`+
-		` FROM listed l JOIN system.main.duckdb_tables() t ON t.`+catalog+` AND t.schema_name = l.schema AND t.table_name = l."table"`+
-		` JOIN (SELECT unnest(getvariable('listed kinds'), max_depth := 2)) facts ON facts.column_name = l.kind`+
-		` ORDER BY l.schema, l."table", l.position);`)
+		` c.name AS column_name, c.position AS column_index, nullif(c.doc, '') AS comment, NOT c.required AS is_nullable)`+
+		` FROM `+columns+` t ORDER BY t.schema_name, t.table_name, c.position);`)
 }
 
-// listedColumn is an element of the variable "listed columns".
+// listedTable is an element of the variable "listed tables".
+type listedTable struct {
+	Schema  string         `json:"schema"`
+	Table   string         `json:"table"`
+	Columns []listedColumn `json:"columns"` // null if the table was not loaded in time
+}
+
 type listedColumn struct {
-	Schema   string `json:"schema"`
-	Table    string `json:"table"`
 	Name     string `json:"name"`
 	Position int    `json:"position"`
 	Doc      string `json:"doc"`
 	Required bool   `json:"required"`
-	Kind     string `json:"kind"` // the name of a column with its type in the variable "listed kinds"
+	Kind     int    `json:"kind"` // the position of a column with its type in the variable "listed kinds"
 }
 
 // readListing sets the variables that the macro reads. What DuckDB lists of a type, such as its precision, comes from a table
@@ -79,28 +90,30 @@ func (x *execution) readListing() error {
 		return err
 	}
 
-	columns := []listedColumn{}
+	listed := make([]listedTable, len(tables))
 	kinds := []iceberg.NestedField{{Name: "none", Type: iceberg.PrimitiveTypes.Bool}} // A table needs a column.
-	kindOf := map[string]string{}
-	for _, t := range tables {
+	kindOf := map[string]int{}
+	for n, t := range tables {
+		listed[n] = listedTable{Schema: t.Namespace, Table: t.Name}
 		for i, c := range t.Columns {
 			typeName := catalogrelay.SQLType(c.Type)
-			if kindOf[typeName] == "" {
-				kindOf[typeName] = strconv.Itoa(len(kinds))
-				kinds = append(kinds, iceberg.NestedField{Name: kindOf[typeName], Type: c.Type})
+			if _, isKnown := kindOf[typeName]; !isKnown {
+				kinds = append(kinds, iceberg.NestedField{Name: strconv.Itoa(len(kinds)), Type: c.Type})
+				kindOf[typeName] = len(kinds)
 			}
-			columns = append(columns, listedColumn{t.Namespace, t.Name, c.Name, i + 1, c.Doc, c.Required, kindOf[typeName]})
+			listed[n].Columns = append(listed[n].Columns, listedColumn{c.Name, i + 1, c.Doc, c.Required, kindOf[typeName]})
 		}
 	}
 
-	encoded, _ := json.Marshal(columns) // These types always encode.
+	encoded, _ := json.Marshal(listed) // These types always encode.
 	create := "CREATE TEMP TABLE kinds AS FROM query(" + sqltext.Data(catalogrelay.EmptyQuery(kinds)) + ");"
 	if err := x.session.do("describe the columns' types", create); err != nil {
 		return err
 	}
 	err = x.setVariables(map[string]string{
-		"listed columns": sqltext.Data(string(encoded)),
-		"listed kinds":   "(SELECT list(c) FROM duckdb_columns() c WHERE database_name = 'temp' AND table_name = 'kinds')",
+		"listed tables": sqltext.Data(string(encoded)),
+		"listed kinds": "(SELECT list(c ORDER BY column_index) FROM system.main.duckdb_columns() c " +
+			"WHERE database_name = 'temp' AND table_name = 'kinds')",
 	})
 	if err != nil {
 		return err
@@ -108,8 +121,8 @@ func (x *execution) readListing() error {
 	return x.session.do("describe the columns' types", "DROP TABLE temp.kinds;")
 }
 
-// loadListed returns those of some tables that it can load within half of the query's time, and warns of the others. It begins
-// with the tables whose names are in the query or its parameters, since tools mostly ask about one table.
+// loadListed returns some tables, and warns of those that cannot be read. A table that it has no time to load has no columns.
+// It begins with the tables whose names are in the query or its parameters, since tools mostly ask about one table.
 func (x *execution) loadListed(names []tableName) ([]*Table, error) {
 	text := strings.ToLower(x.job.Text + string(x.job.Parameters))
 	var named, others []tableName
@@ -122,22 +135,26 @@ func (x *execution) loadListed(names []tableName) ([]*Table, error) {
 	}
 	names = slices.Concat(named, others)
 
-	ctx, cancel := context.WithTimeout(x.job.ctx, x.settings.timeout()/2)
+	ctx, cancel := context.WithTimeout(x.job.ctx, x.engine.listingTimeout)
 	defer cancel()
 	loads, ctx := errgroup.WithContext(ctx)
 	loads.SetLimit(concurrentLoads)
 	tables := make([]*Table, len(names))
 	for i, name := range names {
+		tables[i] = &Table{Namespace: name.Schema, Name: name.Name}
 		loads.Go(func() error {
 			if ctx.Err() != nil {
 				return nil
 			}
+
 			columns, err := x.engine.ListColumns(ctx, name.Name, name.Schema != x.settings.Namespace)
-			if err == nil {
-				tables[i] = &Table{Namespace: name.Schema, Name: name.Name, Columns: columns}
-			}
-			if errors.Is(err, ErrStoreDown) {
+			switch {
+			case err == nil:
+				tables[i].Columns = columns
+			case errors.Is(err, ErrStoreDown):
 				return err
+			case ctx.Err() == nil:
+				tables[i] = nil
 			}
 			return nil
 		})
@@ -153,8 +170,8 @@ func (x *execution) loadListed(names []tableName) ([]*Table, error) {
 		}
 	}
 	if len(missing) > 0 {
-		x.visit.warn(fmt.Sprintf("%d tables are listed with a single column __, because they cannot be read or there was "+
-			"no time to load them. DESCRIBE gives a table's columns, or the cause: %.500s", len(missing), strings.Join(missing, ", ")))
+		x.visit.warn(fmt.Sprintf("%d tables are listed with a single column __, because they cannot be read. "+
+			"DESCRIBE gives the cause: %.500s", len(missing), strings.Join(missing, ", ")))
 	}
 	return slices.DeleteFunc(tables, func(t *Table) bool { return t == nil }), nil
 }

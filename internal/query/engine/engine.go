@@ -97,6 +97,8 @@ type Engine struct {
 	columns   *columnCache
 	store     storeWatch
 	spools    *spool.Store // has the rows that cursors have not read yet
+
+	listingTimeout time.Duration // for loading the tables whose columns a query lists
 }
 
 // New returns an engine, which must be closed.
@@ -105,6 +107,7 @@ func New(s Settings) *Engine {
 	e.sizes = newRecentSizes()
 	e.answers = newAnswers(s.MemoryBytes / answerShare)
 	e.columns = newColumnCache()
+	e.listingTimeout = s.timeout() / 2
 	e.store.check = s.CheckStore
 	e.pool.settings = &e.settings
 	e.spools = spool.NewStore(spool.Settings{MemoryBytes: 2 * s.MaxBytes, DiskBytes: s.SpillBytes, Dir: s.SpillDir, SpareDisk: s.SpareDisk})

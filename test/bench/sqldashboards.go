@@ -27,6 +27,8 @@ const (
 	refreshEvery = 2 * time.Second
 
 	listedTables = 1000
+	// listingPause lets live tables regain their share of the CPU, which one listing uses up.
+	listingPause = 10 * time.Second
 	arrayValues  = 100_000
 )
 
@@ -158,12 +160,20 @@ func (m *sqlMeasurement) listing(ctx context.Context) error {
 
 	const query = "SELECT count(*) AS n FROM information_schema.columns WHERE table_schema = 'korvet_live' AND column_name LIKE 'field%'"
 	for round := range 1 + m.Rounds {
+		if err := wait(ctx, listingPause); err != nil {
+			return err
+		}
+
 		began := time.Now()
-		for got := ""; !slices.Equal(strings.Fields(got), []string{"n", fmt.Sprint(listedTables)}); {
-			got, err = m.viaAPI(ctx, query) // A listing that runs out of time leaves tables out.
-			if err != nil {
-				return err
-			}
+		got, err := m.viaAPI(ctx, query)
+		for err != nil && strings.Contains(err.Error(), "no time to load") {
+			got, err = m.viaAPI(ctx, query)
+		}
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(strings.Fields(got), []string{"n", fmt.Sprint(listedTables)}) {
+			return fmt.Errorf("the listing of %d tables has given %q", listedTables, got)
 		}
 
 		metric := "sql.listing"

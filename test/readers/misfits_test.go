@@ -103,13 +103,13 @@ func oddRecords(t *testing.T, b *harness.Broker, args []string, settle func()) {
 	const report = "such as text among numbers, are null in the column km"
 	page := must(http.Get(b.URL("/topics/trips/table")))(t)
 	defer page.Body.Close()
+	awaitLogged(t, b, report) // The page has requested the first copy, and the commands report only what is copied.
 	diagnosis := s.doctor(b, args...)
 	for _, text := range []string{diagnosis, string(must(io.ReadAll(page.Body))(t)), s.run("", "tables", "describe", "trips", "-b", b.Addr)} {
 		if !strings.Contains(text, report) {
 			t.Fatalf("no report in: %s", text)
 		}
 	}
-	awaitLogged(t, b, report)
 
 	s.run("", strings.Fields(regexp.MustCompile(`to keep the type[^;]*, run: korvet ([^;]*)`).FindStringSubmatch(diagnosis)[1])...)
 	expect("10,11", missing+notJSON+"\n"+`1:13 km="far" unconverted`)

@@ -28,6 +28,7 @@ if [[ ${1:-} == full ]]; then
   for system in flink mirrormaker; do test/ecosystem/install.sh "$system" >/dev/null; done
   for client in psql rails python tools node java superset dbt; do test/postgres/clients/install.sh "$client" >/dev/null; done
   test/tpch/install.sh >/dev/null
+  test/console/provider/install.sh >/dev/null
   scripts/kerberos.sh >/dev/null
   scripts/deploy-tools.sh kubernetes
   for store in garage seaweedfs minio azurite adlfs hadoop hive; do test/stores/install.sh "$store" >/dev/null; done

@@ -9,30 +9,27 @@ import (
 	"github.com/korvet-io/korvet/internal/security/quota"
 )
 
-// aclsSuffix follows the namespace in the key of the ACLs.
-const aclsSuffix = ":acls"
-
 // openAccess sets up ACLs and quotas. A process without a broker needs the ACLs for its HTTP port.
 func (p *parts) openAccess() {
 	log := p.log.With(componentKey, "api")
 	hash := func(key string) metadata.HashOptions {
-		return metadata.HashOptions{Key: p.cfg.Namespace + key, Timeout: metadataTimeout(&p.cfg), Log: log}
+		return metadata.HashOptions{Key: key, Timeout: metadataTimeout(&p.cfg), Log: log}
 	}
 	if p.cfg.Broker.Enabled {
-		p.quotas = quota.New(p.redis, hash(":quotas"))
+		p.quotas = quota.New(p.redis, hash(p.cfg.Namespace+":quotas"))
 	}
 	c := &p.cfg.ACL
 	if !c.Enabled {
 		return
 	}
 	opt := acl.Options{
-		Hash: hash(aclsSuffix), AllowIfNoACL: c.AllowIfNoACL, MaxAge: p.store.Cluster.HashAge,
-		Denied: p.metrics.Access.Denied, Audit: p.audit,
+		Hash: hash(acl.Key(p.cfg.Namespace)), AllowIfNoACL: c.AllowIfNoACL, MaxAge: p.store.Cluster.HashAge,
+		Denied: p.metrics.Access.Denied, Audit: p.audit, SuperGroups: c.SuperGroupNames(),
 	}
 	for _, name := range c.SuperUserNames() {
 		opt.SuperUsers = append(opt.SuperUsers, security.User(name))
 	}
-	if len(opt.SuperUsers) == 0 {
+	if c.SuperUsers == "" {
 		log.Warn("ACLs are enabled without korvet.broker.super-users: " +
 			"only a principal with ALTER on the cluster can change them")
 	}

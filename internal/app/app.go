@@ -259,6 +259,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	if err := p.join(ctx); err != nil {
 		return err
 	}
+	b.auth.checkAccounts(ctx, p)
 	b.http.runConsole(ctx, p)
 	b.state.set(reasonStarting, "")
 	if p.kafka == nil {

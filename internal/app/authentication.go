@@ -21,6 +21,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/audit"
 	"github.com/korvet-io/korvet/internal/security/oauth"
 	"github.com/korvet-io/korvet/internal/security/sasl"
+	"github.com/korvet-io/korvet/internal/security/sso"
 	"github.com/korvet-io/korvet/internal/security/tlsconfig"
 	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/web"
@@ -30,6 +31,7 @@ import (
 type authentication struct {
 	*process
 	provider *oauth.Verifier // nil: no OAuth provider is configured
+	signOn   *sso.Provider   // nil: no single sign-on
 	kerberos *kerberos       // nil: no listener offers GSSAPI
 	subjects mapping.SubjectRules
 	logins   *loginRecorder
@@ -56,6 +58,11 @@ func newAuthentication(p *process) (*authentication, error) {
 		return nil, err
 	}
 
+	a.signOn, err = newSignOn(&a.cfg.Login.SignOn, log, a.audit)
+	if err != nil {
+		return nil, err
+	}
+
 	o := &a.cfg.Login.OAuth
 	if o.KeysURL == "" {
 		return a, nil
@@ -66,7 +73,7 @@ func newAuthentication(p *process) (*authentication, error) {
 	}
 	a.provider = oauth.NewVerifier(oauth.Options{
 		KeysURL: o.KeysURL, TLS: trust, Refresh: o.KeysRefresh, Issuer: o.Issuer, Audiences: o.Audiences(),
-		SubjectClaim:  o.SubjectClaim,
+		SubjectClaim: o.SubjectClaim, GroupsClaim: o.GroupsClaim,
 		KeysTokenFile: o.KeysTokenFile, AllowMissingAudience: o.AllowMissingAudience, Now: time.Now, Log: log,
 	})
 	return a, nil
@@ -90,7 +97,7 @@ func (a *authentication) followUsers(ctx context.Context, usesSASL bool) {
 	case err != nil: // Run reports it and tries again
 	case len(all) == 0 && a.kerberos != nil && a.provider == nil:
 		a.log.Info("the HTTP port takes no Kerberos tickets: add a user for the console with korvet users create")
-	case len(all) == 0 && usesSASL && a.provider == nil:
+	case len(all) == 0 && usesSASL && a.provider == nil && a.signOn == nil:
 		a.log.Warn("SASL is enabled, but there are no users: add one with korvet users create")
 	case len(all) > 0 && !needed:
 		a.log.Warn("the cluster has users, but this process requires no login: korvet.broker.sasl.enabled is false")
@@ -130,7 +137,7 @@ func (a *authentication) httpAuth(addr *net.TCPAddr) *web.Auth {
 	}
 	return &web.Auth{
 		Users:    a.users.Load,
-		Provider: a.provider, SharedToken: c.Storage.Remote.Catalog.Token,
+		Provider: a.provider, SignOn: a.signOn, SharedToken: c.Storage.Remote.Catalog.Token,
 		RequireCertificate: c.HTTP.TLS.ClientAuthRequired, SubjectRules: a.subjects,
 		AnonymousMetrics: c.Login.AnonymousMetrics, TokenLifetime: c.Login.TokenLifetime,
 		FailureDelay: c.Login.FailureDelay, SessionLifetime: c.Console.SessionLifetime,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/web"
@@ -51,7 +52,9 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	h.policy = filePolicy{
 		cfg: &h.cfg, listeners: h.ports.kafka,
 		alwaysServed: func() bool { return h.current().alwaysServed },
-		stamp:        func(user string) (string, error) { return a.users.Load().Stamp(user) }, // It is set before the tier.
+		standing: func(user, passwordID string) (users.Standing, error) {
+			return a.users.Load().Standing(user, passwordID) // The users are set before the tier.
+		},
 	}
 	h.files = tablefiles.New(tablefiles.Settings{
 		Tier: h.tier, Revalidate: s.Revalidate, Access: s.Access, Login: h.policy.login, Admit: h.policy.admit,

@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/endpoint"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
@@ -36,23 +37,24 @@ type filePolicy struct {
 	listeners []kafkaListener
 	// alwaysServed reports whether the cluster has served its tables from its first start.
 	alwaysServed func() bool
-	// stamp is users.Store.Stamp.
-	stamp func(user string) (string, error)
+	// standing is users.Store.Standing.
+	standing func(user, passwordID string) (users.Standing, error)
 }
 
 // login implements tablefiles.Settings.Login. Credentials end when the password or the catalog's token changes, and
 // when authentication is turned on.
-func (p filePolicy) login(principal security.Principal) (tablefiles.Login, error) {
+func (p filePolicy) login(caller security.Caller) (tablefiles.Login, error) {
 	lifetime := max(p.cfg.Login.TokenLifetime, revocableLifetime)
 	if !p.cfg.AuthenticatesHTTP() {
-		return tablefiles.Login{Stamp: "token " + p.cfg.Storage.Remote.Catalog.Token, Lifetime: lifetime}, nil
+		return tablefiles.Login{Stamp: "token " + p.cfg.Storage.Remote.Catalog.Token, Lifetime: lifetime, Principal: caller.Principal}, nil
 	}
 
-	stamp, err := p.stamp(principal.Name())
-	if stamp == "" { // The broker does not learn when a provider or a certificate authority removes a user.
+	// The broker does not learn when a token's issuer or a certificate authority removes a user, or changes its groups.
+	standing, err := p.standing(caller.Principal.Name(), caller.PasswordID)
+	if !standing.HasAccess || standing.Principal != caller.Principal {
 		lifetime = p.cfg.Login.TokenLifetime
 	}
-	return tablefiles.Login{Stamp: "user " + stamp, Lifetime: lifetime}, err
+	return tablefiles.Login{Stamp: "user " + standing.Stamp, Lifetime: lifetime, Principal: standing.Principal}, err
 }
 
 // admit implements tablefiles.Settings.Admit.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/users"
 )
 
 // boundTo is a socket that only has an address.
@@ -89,8 +90,9 @@ func TestCredentialsForFilesEndWithTheirLogin(t *testing.T) {
 		"a password":        {secured, "a", revocableLifetime},
 		"a provider's user": {secured, "", time.Hour},
 	} {
-		policy := filePolicy{cfg: c.cfg, stamp: func(string) (string, error) { return c.stamp, nil }}
-		login, err := policy.login(security.Principal{})
+		standing := users.Standing{HasAccess: c.stamp != "", Stamp: c.stamp}
+		policy := filePolicy{cfg: c.cfg, standing: func(string, string) (users.Standing, error) { return standing, nil }}
+		login, err := policy.login(security.Caller{})
 		if err != nil || seen[login.Stamp] || login.Lifetime != c.lifetime {
 			t.Errorf("%s: got %+v, %v", name, login, err)
 		}

@@ -59,7 +59,7 @@ func (g *catalogGuard) check(ctx context.Context, redis rueidis.Client) {
 	ctx, cancel := context.WithTimeout(ctx, backend.UsersTimeout)
 	defer cancel()
 	userFields, usersErr := redis.Do(ctx, redis.B().Hlen().Key(metadata.UsersKey(g.namespace)).Build()).AsInt64()
-	aclFields, aclsErr := redis.Do(ctx, redis.B().Hlen().Key(g.namespace+aclsSuffix).Build()).AsInt64()
+	aclFields, aclsErr := redis.Do(ctx, redis.B().Hlen().Key(acl.Key(g.namespace)).Build()).AsInt64()
 	secured := userFields > 2 || aclFields > 1 // both hashes hold a revision field, and the users' also a secret
 	if !secured && (usersErr != nil || aclsErr != nil) {
 		return

@@ -38,7 +38,8 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 		MaxReads:    max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
 		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
 		SQL: h.queries, RefuseSQL: h.refuseSQL, Postgres: h.postgresPort(),
-		EventBytes: int64(c.Memory.Budget / eventsShare), Audit: h.audit,
+		MaxPasswordLifetime: c.Console.MaxPasswordLifetime,
+		EventBytes:          int64(c.Memory.Budget / eventsShare), Audit: h.audit,
 	}
 	address := url.URL{Scheme: "http", Host: localAddress(h.ports.http), Path: "/"}
 	if c.HTTP.TLS.Enabled {

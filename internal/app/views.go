@@ -14,17 +14,17 @@ import (
 	"github.com/korvet-io/korvet/internal/query/refresh"
 	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/web/restcatalog"
 )
 
 // runViews returns the catalog of views, and refreshes this broker's share of the materialized ones until ctx ends.
 func (h *httpService) runViews(ctx context.Context, p *parts, kafka *relay.Relay) *viewcatalog.Catalog {
-	isStoredUser := func(name string) (bool, error) {
+	standing := func(name string) (users.Standing, error) {
 		if !h.cfg.AuthenticatesHTTP() {
-			return false, nil
+			return users.Standing{}, nil
 		}
-		stamp, err := p.users.Stamp(name)
-		return stamp != "", err
+		return p.users.Standing(name, "")
 	}
 	tables := viewTables{h.catalog}
 
@@ -37,19 +37,30 @@ func (h *httpService) runViews(ctx context.Context, p *parts, kafka *relay.Relay
 			return catalog.Read(ctx, set, use)
 		},
 		Client: func(options ...kgo.Opt) (*kgo.Client, error) { return kafka.Client(security.Refresher(), options...) },
-		Access: h.access, IsStoredUser: isStoredUser, RefuseSQL: h.refuseCaller,
+		Access: h.access, Standing: standing, RefuseSQL: h.refuseCaller,
 		Log: limitRepeats(h.log.With(componentKey, "server")),
 	})
 	catalog = viewcatalog.New(viewcatalog.Settings{
 		Namespace: h.cfg.Namespace, Engine: h.queries, Store: p.views, Topics: p.store.Topics, Refresher: refresher,
 		Translate: postgres.ViewTranslator(h.cfg.Namespace, h.postgresTables()), FindTable: tables.FindTable,
-		Access: h.access, IsStoredUser: isStoredUser, Audit: h.audit,
+		Access: h.access, Standing: standing, Audit: h.audit,
 		CheckFormat: func() error { return p.store.Schema().Require(topicconfig.Views) },
 	})
 
 	h.metrics.Views.Watch(refresher)
 	h.sqlUsers.Go(func() { refresher.Run(ctx) })
 	return catalog
+}
+
+// materializedViewOwners returns from memory the users with whose rights views are refreshed.
+func (p *parts) materializedViewOwners() map[string]bool {
+	owners := map[string]bool{}
+	for _, v := range p.views.Last() {
+		if v.IsMaterialized() {
+			owners[string(v.Owner.Name)] = true
+		}
+	}
+	return owners
 }
 
 // viewTables has no tables in a broker without a catalog, which runs no queries either.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -41,6 +42,41 @@ func TestACLsAreAddedListedAndRemoved(t *testing.T) {
 		if code, got := runACLs(step[0] + " --bootstrap-server " + s.address); code != 0 || got != step[1] {
 			t.Errorf("%s: exit %d\n got %s\nwant %s", step[0], code, got, step[1])
 		}
+	}
+}
+
+func TestANewUserInheritsNoRightsUnasked(t *testing.T) {
+	redis := redistest.Start(t).URI()
+	s, _ := startShell(t, "--korvet.redis.uri="+redis, "--korvet.broker.acl.enabled=true", "--korvet.broker.super-users=User:ANONYMOUS")
+	broker := " --bootstrap-server " + s.address
+	expectRights := func(want string) {
+		t.Helper()
+		_, listed := runACLs("list --user ann" + broker)
+		if got := strings.Join(regexp.MustCompile(`t-\w+`).FindAllString(listed, -1), " "); got != want {
+			t.Errorf("ann's ACLs are about %q, want %q: %s", got, want, listed)
+		}
+	}
+	for _, rule := range []string{"allow-principal User:anna --topic t-anna", "allow-principal User:* --topic t-all",
+		"allow-principal Group:ann --topic t-group", "deny-principal User:ann --topic t-denied"} {
+		shell{t: t}.expect("", "acls add --"+rule+broker, exitOK)
+	}
+
+	for _, where := range []string{broker, " --redis-uri " + redis} {
+		run := func(command string, code int, output ...string) {
+			t.Helper()
+			shell{t: t}.expect("a-password", "users "+command+where, code, output...)
+		}
+		run("create ann --password-stdin", exitOK)
+		runACLs("add --allow-principal User:ann --operation read --topic t-own" + broker)
+		run("delete ann", exitOK)
+		expectRights("t-all t-denied t-own")
+
+		run("create ann --password-stdin", exitError, `would inherit READ on TOPIC "t-own": add --acls keep or --acls delete`)
+		shell{t: t}.expect("", "users create-app ann --read t-app"+broker, exitError, "would inherit")
+		run("create ann --password-stdin --acls keep", exitOK)
+		expectRights("t-all t-denied t-own")
+		run("delete ann --acls delete", exitOK)
+		expectRights("t-all t-denied")
 	}
 }
 

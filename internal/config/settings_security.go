@@ -39,6 +39,7 @@ type Login struct {
 	TokenLifetime     time.Duration // of the HTTP port's access tokens
 	AnonymousMetrics  bool
 	OAuth             OAuth
+	SignOn            SignOn
 	Kerberos          Kerberos
 	SubjectRules      string // for client certificates
 	InitialUsersFile  string
@@ -54,6 +55,7 @@ type OAuth struct {
 	Issuer        string
 	Audience      string // comma-separated
 	SubjectClaim  string
+	GroupsClaim   string
 
 	AllowMissingAudience bool
 }
@@ -77,7 +79,7 @@ const (
 func securitySettings() []setting {
 	return slices.Concat(tlsSettings(brokerGroup, "Kafka", func(c *Config) *TLS {
 		return &c.Broker.TLS
-	}), subjectSettings(), saslSettings(), kerberosSettings(), httpSecuritySettings())
+	}), subjectSettings(), saslSettings(), kerberosSettings(), signOnSettings(), httpSecuritySettings())
 }
 
 func tlsSettings(group, listener string, of func(*Config) *TLS) []setting {
@@ -141,6 +143,9 @@ func saslSettings() []setting {
 		{name: oauthGroup + "sub-claim-name", def: "sub",
 			field: func(c *Config) any { return &c.Login.OAuth.SubjectClaim },
 			doc:   "Claim that holds the user's name."},
+		{name: oauthGroup + "groups-claim-name", def: "groups",
+			field: func(c *Config) any { return &c.Login.OAuth.GroupsClaim },
+			doc:   "Claim that lists the user's [groups](single-sign-on.md#groups)."},
 		{name: brokerGroup + "connections-max-reauth-ms", def: "0",
 			field: func(c *Config) any { return &c.Login.MaxSession }, check: atLeast(0),
 			doc: "Time after which a SASL client must re-authenticate (KIP-368). With 0, " +
@@ -221,6 +226,7 @@ func (c *Config) validateSecurity(add problemFunc) {
 	add(keytab != "" && !offersKerberos, kerberosGroup+"keytab-file", keytab,
 		"needs a listener with sasl.enabled=true and GSSAPI in sasl.mechanisms")
 	c.HTTP.TLS.validate(httpGroup, add)
+	c.validateSignOn(add)
 	add(c.Login.AdminPasswordFile != "" && c.Login.InitialUsersFile != "", AdminPasswordSetting, c.Login.AdminPasswordFile,
 		"contradicts "+InitialUsersSetting+": remove one of them")
 	if o.KeysURL != "" {

@@ -161,7 +161,8 @@ func (s *Server) endRevokedSessions(ctx context.Context) {
 
 		for _, c := range all {
 			if isRevoked(c.identity) {
-				c.end(sqlstate.New(sqlstate.AdminShutdown, "terminating connection because its user was deleted or has a new password"))
+				c.end(sqlstate.New(sqlstate.AdminShutdown,
+					"terminating connection because its user was deleted or has other groups, or its password is no longer valid"))
 			}
 		}
 	}

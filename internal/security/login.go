@@ -12,14 +12,17 @@ type Identity struct {
 	Principal Principal
 	// Expires is when the credential ends; zero if it does not.
 	Expires time.Time
-	// Revoked reports, from memory, whether the user was deleted since the login. It is nil if that cannot happen.
+	// PasswordID identifies the personal password of the login, if it has used one.
+	PasswordID string
+	// Revoked reports, from memory, whether the login no longer holds: the user was deleted or suspended, its groups have
+	// changed, or the personal password has ended. It is nil if that cannot happen.
 	Revoked func() bool
 	// PasswordChanged reports, from memory, whether the password of the login is no longer valid. It is nil for a login
 	// without a password.
 	PasswordChanged func() bool
 	// IssueToken returns an access token for the HTTP port. It is set after a login by plain password or by such a token.
 	IssueToken func(lifetime time.Duration) (string, error)
-	// StartSession returns the token of a console session. It is set after a login by plain password.
+	// StartSession returns the token of a console session. It is set after a login by the user's own password.
 	StartSession func(lifetime time.Duration) (string, error)
 }
 

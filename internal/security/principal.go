@@ -3,11 +3,21 @@ package security
 
 import (
 	"context"
+	"iter"
 	"net/netip"
+	"slices"
+	"strings"
 )
 
-// Principal is a user, authenticated or not. The zero value is Kafka's User:ANONYMOUS.
-type Principal struct{ name string }
+// Principal is a user, authenticated or not, with the groups that a provider has named for it. Two values are equal if
+// names and groups are, so whatever is cached by principal is not used with other rights. The zero value is Kafka's
+// User:ANONYMOUS.
+type Principal struct {
+	name   string
+	groups string // sorted, and each followed by groupEnd
+}
+
+const groupEnd = "\x00"
 
 // AnonymousName is the name of callers that have not authenticated.
 const AnonymousName = "ANONYMOUS"
@@ -17,7 +27,39 @@ func User(name string) Principal {
 	if name == AnonymousName {
 		return Principal{}
 	}
-	return Principal{name}
+	return Principal{name: name}
+}
+
+// InGroups returns the same user with these groups, in place of any others. Their names must not contain a NUL.
+func (p Principal) InGroups(groups []string) Principal {
+	var joined strings.Builder
+	for _, group := range slices.Compact(slices.Sorted(slices.Values(groups))) {
+		joined.WriteString(group + groupEnd)
+	}
+	return Principal{p.name, joined.String()}
+}
+
+// Groups returns the names of the user's groups in order, without the prefix "Group:".
+func (p Principal) Groups() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for rest := p.groups; rest != ""; {
+			var group string
+			group, rest, _ = strings.Cut(rest, groupEnd)
+			if !yield(group) {
+				return
+			}
+		}
+	}
+}
+
+// IsIn reports whether the user belongs to a group.
+func (p Principal) IsIn(group string) bool {
+	for own := range p.Groups() {
+		if own == group {
+			return true
+		}
+	}
+	return false
 }
 
 // Name returns the user's name, as quotas refer to it.
@@ -42,6 +84,8 @@ type Caller struct {
 	// Route says for the audit log how the caller came, such as "DELETE /api/v1/topics/{topic}". It is empty on the Kafka
 	// port, and for the console's reads, whose results are cached by caller.
 	Route string
+	// PasswordID is Identity.PasswordID on the HTTP port, whose keys for tables' files must end with that password.
+	PasswordID string
 	// IsRefresher means the broker itself, writing a materialized view. It has all rights and no quota. No login sets it.
 	IsRefresher bool
 }

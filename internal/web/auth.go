@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/mapping"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/oauth"
+	"github.com/korvet-io/korvet/internal/security/sso"
 	"github.com/korvet-io/korvet/internal/security/users"
 )
 
@@ -39,6 +40,7 @@ var (
 type Auth struct {
 	Users              func() *users.Store // returns nil until Redis has been reached
 	Provider           *oauth.Verifier     // nil: no OAuth provider is trusted
+	SignOn             *sso.Provider       // nil: the console has no single sign-on
 	SharedToken        string              // empty: no shared token
 	RequireCertificate bool                // in addition to any other credentials
 	SubjectRules       mapping.SubjectRules
@@ -70,7 +72,7 @@ func (a *Auth) protect(routes http.Handler) http.Handler {
 func (a *Auth) protectConsole(routes http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", a.require(routes, a.checkConsoleRequest, rejectConsoleRequest))
-	for _, path := range []string{LoginPath, SessionPath, StaticPath + "{file}"} {
+	for _, path := range []string{LoginPath, SignOnPath, CallbackPath, SessionPath, StaticPath + "{file}"} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 			routes.ServeHTTP(w, r.WithContext(security.WithCaller(r.Context(), anonymousCaller(r))))
 		})
@@ -97,6 +99,7 @@ func (a *Auth) require(
 				return
 			}
 			caller.Principal = id.Principal
+			caller.PasswordID = id.PasswordID
 			ctx = withProof(ctx, mechanism, id)
 			if mechanism == sessionMechanism {
 				ctx = context.WithValue(ctx, sessionKey{}, true)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,9 +15,11 @@ import (
 
 // The paths that the console serves without a login.
 const (
-	LoginPath   = "/login"
-	SessionPath = "/api/v1/session"
-	StaticPath  = "/static/"
+	LoginPath    = "/login"
+	SignOnPath   = "/login/sso"
+	CallbackPath = "/login/callback"
+	SessionPath  = "/api/v1/session"
+	StaticPath   = "/static/"
 )
 
 const (
@@ -32,6 +33,8 @@ const (
 // ErrLoginFailed does not say whether the user exists.
 var ErrLoginFailed = errors.New("the user name or password is wrong")
 
+var errPersonalPassword = &security.LoginError{Reason: "a personal password is for programs, and starts no session"}
+
 type sessionKey struct{}
 
 // HasSession reports whether a request's caller logged in on the login page, and can therefore log out.
@@ -39,29 +42,40 @@ func HasSession(ctx context.Context) bool { return ctx.Value(sessionKey{}) != ni
 
 // LogIn checks a password like any other login, and sets the cookie of a new session. It returns when that expires. The
 // caller must have refused requests from other origins. The errors are security.ErrUnavailable, ErrLoginFailed, or a
-// *security.LoginError that asks for a client certificate.
+// *security.LoginError for the user.
 func (a *Auth) LogIn(w http.ResponseWriter, r *http.Request, name, password string) (expires time.Time, err error) {
 	_, id, err := a.login(r, func(ctx context.Context, _ *http.Request) (string, *security.Identity, error) {
 		id, err := a.checkPassword(ctx, name, password)
+		if err == nil && id.StartSession == nil {
+			err = errPersonalPassword
+		}
 		return "Password", id, err
 	})
-	var token, label string
+	var token string
 	if err == nil {
 		token, err = id.StartSession(a.SessionLifetime)
 	}
 	if err == nil {
-		label, err = a.Users().SessionLabel()
+		err = a.setSession(w, r, token)
 	}
 	switch {
 	case errors.Is(err, security.ErrUnavailable):
-		return expires, fmt.Errorf("%w: the broker cannot reach Redis, or is busy", security.ErrUnavailable)
-	case errors.Is(err, errNoCertificate):
+		return expires, errNoRedis
+	case errors.Is(err, errNoCertificate), errors.Is(err, errPersonalPassword):
 		return expires, err
 	case err != nil:
 		return expires, ErrLoginFailed
 	}
-	setCookie(w, r, cookiePrefix+label, token, int(a.SessionLifetime/time.Second))
 	return time.Now().Add(a.SessionLifetime), nil
+}
+
+// setSession gives the browser a session's cookie. Its error is security.ErrUnavailable.
+func (a *Auth) setSession(w http.ResponseWriter, r *http.Request, token string) error {
+	label, err := a.Users().SessionLabel()
+	if err == nil {
+		setCookie(w, r, cookiePrefix+label, token, int(a.SessionLifetime/time.Second))
+	}
+	return err
 }
 
 // LogOut ends the request's session, if it has one, and removes its cookie. After an error the browser has no session,
@@ -69,7 +83,7 @@ func (a *Auth) LogIn(w http.ResponseWriter, r *http.Request, name, password stri
 func (a *Auth) LogOut(w http.ResponseWriter, r *http.Request) error {
 	cookie, err := a.sessionCookie(r)
 	if err != nil { // this cluster's label is unknown
-		for _, c := range slices.DeleteFunc(r.Cookies(), isForeignCookie) {
+		for _, c := range cookiesWithPrefix(r, cookiePrefix) {
 			setCookie(w, r, c.Name, "", -1)
 		}
 	}
@@ -86,15 +100,17 @@ func setCookie(w http.ResponseWriter, r *http.Request, name, value string, maxAg
 	path := cmp.Or(endpoint.PublicPath(r, ""), "/")
 	http.SetCookie(w, &http.Cookie{
 		Name: name, Value: value, Path: path, MaxAge: maxAge, HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://"),
+		Secure: r.TLS != nil || endpoint.Origin(r).Scheme == "https" || strings.HasPrefix(r.Header.Get("Origin"), "https://"),
 	})
 }
 
-func isForeignCookie(c *http.Cookie) bool { return !strings.HasPrefix(c.Name, cookiePrefix) }
+func cookiesWithPrefix(r *http.Request, prefix string) []*http.Cookie {
+	return slices.DeleteFunc(r.Cookies(), func(c *http.Cookie) bool { return !strings.HasPrefix(c.Name, prefix) })
+}
 
 // sessionCookie returns this cluster's cookie, or nil. Its error is security.ErrUnavailable.
 func (a *Auth) sessionCookie(r *http.Request) (*http.Cookie, error) {
-	if len(slices.DeleteFunc(r.Cookies(), isForeignCookie)) == 0 {
+	if len(cookiesWithPrefix(r, cookiePrefix)) == 0 {
 		return nil, nil
 	}
 	store := a.Users()

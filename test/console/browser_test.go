@@ -30,7 +30,7 @@ func openBrowser(t *testing.T, broker *harness.Broker) tab {
 	}
 	l := launcher.New().Bin(path).Leakless(false).NoSandbox(os.Geteuid() == 0).Set("disable-gpu").Set("disable-quic").
 		Set("disable-background-networking").Set("disable-component-update").Set("disable-sync").
-		Set("no-proxy-server").Set("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
+		Set("no-proxy-server").Set("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost")
 	address, err := l.Launch()
 	check(t, err)
 	t.Cleanup(func() {

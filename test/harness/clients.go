@@ -53,6 +53,12 @@ func PostgresClient(t testing.TB, name string) string {
 	return install(t, "postgres/clients", name)
 }
 
+// OpenIDProvider installs npm's oidc-provider, and returns the folder with provider.js.
+func OpenIDProvider(t testing.TB) string {
+	t.Helper()
+	return install(t, "console/provider")
+}
+
 // Debezium installs PostgreSQL and Debezium's connector for it. It returns a folder with the links and jars that
 // test/readers/install.sh describes.
 func Debezium(t testing.TB) string {

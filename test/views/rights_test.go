@@ -123,6 +123,8 @@ func TestAMaterializedViewStopsWhenItsOwnerLosesARight(t *testing.T) {
 		check(t, deleted.Error())
 	}
 	admin.expectError("who has been deleted", "REFRESH MATERIALIZED VIEW totals")
+	admin.addUser("ann")
+	admin.expectError("is not the present user of that name", "REFRESH MATERIALIZED VIEW totals")
 
 	admin.run("CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT count(*) AS n FROM orders")
 	bob.expect("3", "FROM totals")

@@ -79,8 +79,8 @@ func check(b acl.Binding) error {
 		return err
 	}
 	switch {
-	case !strings.HasPrefix(b.Principal, units.UserPrefix) || b.Principal == units.UserPrefix:
-		return fmt.Errorf("principal %q is not of the form User:name", b.Principal)
+	case !units.IsPrincipal(b.Principal):
+		return fmt.Errorf("principal %q is not of the form User:name or Group:name", b.Principal)
 	case b.Host != acl.Wildcard && !acl.HostRange(b.Host).IsValid():
 		return fmt.Errorf("host %q is not an IP address, a CIDR range or *", b.Host)
 	case b.Resource == acl.Topic && strings.Contains(b.Name, acl.Wildcard) && !isWildcard(b.Pattern):

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/acladmin"
 	"github.com/korvet-io/korvet/internal/config/units"
@@ -81,22 +80,26 @@ func patternOf(resource acl.ResourceType, name string) acl.Pattern {
 // ErrMayExist means that the request to create an application's user has failed, and may have taken effect.
 var ErrMayExist = errors.New("the user may exist: check with 'korvet users list', and delete it before you try again")
 
-// CreateApplication adds a user and its ACLs, and returns all ACLs that name it: a deleted user's stay in force.
+// CreateApplication adds a user and its ACLs, and returns all ACLs that name it. It treats others that
+// exist already as Create does.
 //
 // The user comes last, so that the operation can be repeated after any failure that leaves it out.
 func CreateApplication(
-	ctx context.Context, b Broker, name, password string, bindings []acl.Binding, warn func(string),
+	ctx context.Context, b Broker, name, password string, bindings []acl.Binding, choice Choice, warn func(string),
 ) ([]acl.Binding, error) {
 	credentials, err := users.SetDefaultPassword(name, password)
 	if err != nil {
 		return nil, err
 	}
-	existing, err := b.List(ctx)
+	err = checkCreation(ctx, b, name, choice, bindings)
+	if errors.Is(err, ErrExists) {
+		return nil, fmt.Errorf("%w: change its rights with 'korvet acls add'", err)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if existing[name] != nil {
-		return nil, fmt.Errorf("%w: change its rights with 'korvet acls add'", ErrExists)
+	if err := choice.apply(ctx, b, name); err != nil {
+		return nil, err
 	}
 
 	_, err = acladmin.Create(ctx, b.Client, bindings)
@@ -106,10 +109,7 @@ func CreateApplication(
 	if err != nil {
 		return nil, err
 	}
-	all, err := acladmin.List(ctx, b.Client, []acl.Filter{{
-		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-	}})
+	all, err := b.ACLs(ctx, acl.Everything())
 	if err != nil {
 		return nil, err
 	}

@@ -2,11 +2,15 @@ package useradmin
 
 import (
 	"context"
+	"errors"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/admin/acladmin"
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/kafka/scramwire"
+	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/security/users"
 )
 
@@ -14,19 +18,40 @@ import (
 type Broker struct{ Client kmsg.Requestor }
 
 // List implements Directory.
-func (b Broker) List(ctx context.Context) (map[string][]users.Parameters, error) {
+func (b Broker) List(ctx context.Context) (map[string]*users.Description, error) {
 	resp, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, b.Client)
 	if err != nil {
 		return nil, err
 	}
-	all := map[string][]users.Parameters{}
+
+	all := map[string]*users.Description{}
 	for _, r := range resp.Results {
-		for _, c := range r.CredentialInfos {
-			all[r.User] = append(all[r.User],
-				users.Parameters{Mechanism: users.Mechanism(c.Mechanism), Iterations: c.Iterations})
+		signOn, err := scramwire.SignOn(&r)
+		if err != nil {
+			return nil, err
 		}
+		d := &users.Description{SignOn: signOn}
+		for _, c := range r.CredentialInfos {
+			d.Credentials = append(d.Credentials, users.Parameters{Mechanism: users.Mechanism(c.Mechanism), Iterations: c.Iterations})
+		}
+		all[r.User] = d
 	}
 	return all, kafkaadmin.ResponseError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// ACLs implements Directory.
+func (b Broker) ACLs(ctx context.Context, f acl.Filter) ([]acl.Binding, error) {
+	found, err := acladmin.List(ctx, b.Client, []acl.Filter{f})
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return nil, nil
+	}
+	return found, err
+}
+
+// DeleteACLs implements Directory.
+func (b Broker) DeleteACLs(ctx context.Context, f acl.Filter) error {
+	_, err := acladmin.Delete(ctx, b.Client, []acl.Filter{f})
+	return err
 }
 
 // Apply implements Directory. It sends one request for each change, because a request may name a user only once, and

@@ -2,6 +2,7 @@ package useradmin
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/units"
 )
@@ -16,4 +17,9 @@ func ParseName(typed string) (name string, warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the user name %q %s", name, warning))
 	}
 	return name, warnings
+}
+
+// NameOf returns the name of a user that was typed as a name or as a principal.
+func NameOf(typed string) string {
+	return units.Trim(strings.TrimPrefix(units.Trim(typed), units.UserPrefix))
 }

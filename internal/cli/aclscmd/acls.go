@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/acladmin"
+	"github.com/korvet-io/korvet/internal/admin/useradmin"
 	"github.com/korvet-io/korvet/internal/cli/acltable"
 	"github.com/korvet-io/korvet/internal/cli/connection"
 	"github.com/korvet-io/korvet/internal/cli/output"
@@ -41,7 +43,7 @@ func New(e *process.Env) *cobra.Command {
 		Short:   "Add, remove and list access control rules",
 		Example: `  korvet acls add --allow-principal User:shop --producer --topic orders
   korvet acls add --allow-principal User:billing --consumer --topic orders --group billing
-  korvet acls list --principal User:shop
+  korvet acls list --user shop
   korvet acls remove --allow-principal User:shop --operation write --topic orders`,
 		Args: func(_ *cobra.Command, args []string) error { return f.parseAction(args) },
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -97,7 +99,11 @@ func (f *aclsFlags) job(warn func(string)) (aclJob, error) {
 	case err != nil:
 		return nil, err
 	case f.list && f.namesRules():
-		return nil, errors.New("list selects by resource and --principal only")
+		return nil, errors.New("list selects by resource, --principal and --user only")
+	case f.user != "" && (!f.list || len(f.principals) > 0):
+		return nil, errors.New("--user is for list, and excludes --principal")
+	case f.user != "":
+		return filterJob(f.listForUser, f.resourceFilters(patterns)), nil
 	case f.list:
 		return filterJob(acladmin.ListTyped, f.resourceFilters(patterns)), nil
 	case len(f.principals) > 0:
@@ -126,6 +132,15 @@ func (f *aclsFlags) job(warn func(string)) (aclJob, error) {
 	return func(ctx context.Context, broker kmsg.Requestor) ([]acl.Binding, error) {
 		return acladmin.Create(ctx, broker, intended)
 	}, nil
+}
+
+func (f *aclsFlags) listForUser(ctx context.Context, broker kmsg.Requestor, filters []acl.Filter) ([]acl.Binding, error) {
+	principal, err := useradmin.PrincipalOf(ctx, useradmin.Broker{Client: broker}, useradmin.NameOf(f.user))
+	if err != nil {
+		return nil, err
+	}
+	all, err := acladmin.ListTyped(ctx, broker, filters)
+	return slices.DeleteFunc(all, func(b acl.Binding) bool { return !b.AppliesTo(principal) }), err
 }
 
 func filterJob(

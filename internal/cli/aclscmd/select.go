@@ -18,6 +18,7 @@ type aclSelection struct {
 	cluster                          bool
 	patternType                      string
 	principals                       []string // for list
+	user                             string   // for list
 	allow, deny                      aclSubjects
 	operations                       []string
 	producer, consumer               bool
@@ -32,10 +33,11 @@ func (s *aclSelection) define(flags *pflag.FlagSet) {
 	flags.BoolVar(&s.cluster, "cluster", false, "the cluster resource")
 	flags.StringVar(&s.patternType, "resource-pattern-type", "literal",
 		"`type` of the names: literal or prefixed; for list and remove also any, or match for all ACLs that apply")
-	flags.StringArrayVar(&s.principals, "principal", nil, "list only the ACLs of this `User:name`; repeatable")
+	flags.StringArrayVar(&s.principals, "principal", nil, "list only the ACLs that name this `principal`; repeatable")
+	flags.StringVar(&s.user, "user", "", "list the ACLs that apply to the user of this `name`, with those of its groups and of User:*")
 	for verb, subjects := range map[string]*aclSubjects{"allow": &s.allow, "deny": &s.deny} {
 		flags.StringArrayVar(&subjects.principals, verb+"-principal", nil,
-			"`User:name` to "+verb+", or User:* for all; repeatable")
+			"`User:name` or Group:name to "+verb+", or User:* for all; repeatable")
 		flags.StringArrayVar(&subjects.hosts, verb+"-host", nil,
 			"IP `address` or CIDR range of --"+verb+"-principal; repeatable (default *)")
 	}

@@ -30,6 +30,7 @@ import (
 type appFlags struct {
 	broker  connection.Flags
 	app     useradmin.Application
+	choice  useradmin.Choice
 	dir     string
 	json    bool
 	timeout time.Duration
@@ -60,6 +61,7 @@ topics. A name that ends in * stands for all that begin so. 'korvet acls' change
 	flags.StringArrayVar(&f.app.Read, "read", nil, "`topics` that it may read and query")
 	flags.StringArrayVar(&f.app.Groups, "group", nil, "consumer group `name` that it may use; repeatable")
 	flags.StringArrayVar(&f.app.TransactionalIDs, "transactional-id", nil, "transactional `id` that it may use; repeatable")
+	defineChoice(flags, &f.choice)
 	flags.StringVar(&f.dir, "dir", "", "write the settings to private files in this `directory`, instead of printing them")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit of the command")
@@ -151,9 +153,9 @@ func (f *appFlags) create(
 	}
 
 	broker := useradmin.Broker{Client: client}
-	granted, err := useradmin.CreateApplication(ctx, broker, settings.User, settings.Password, bindings, e.Warn)
+	granted, err := useradmin.CreateApplication(ctx, broker, settings.User, settings.Password, bindings, f.choice, e.Warn)
 	if err != nil {
-		return nil, errors.Join(err, written.Undo())
+		return nil, errors.Join(withChoiceAdvice(err), written.Undo())
 	}
 	return granted, nil
 }

@@ -23,8 +23,9 @@ import (
 type userAction struct {
 	verb, short, done string
 	example           string
-	run               func(context.Context, useradmin.Directory, string, []users.Change) error
+	run               func(context.Context, useradmin.Directory, string, []users.Change, useradmin.Choice) error
 	password          bool   // it reads one
+	choosesACLs       bool   // it has the flag --acls
 	skipFlag          string // makes skipError a success
 	skipError         error
 }
@@ -37,6 +38,10 @@ func (a userAction) command(e *process.Env) *cobra.Command {
 	skip := cmd.Flags().Bool(a.skipFlag, false, "do nothing if "+a.skipError.Error())
 	if a.password {
 		password.define(cmd.Flags())
+	}
+	var choice useradmin.Choice
+	if a.choosesACLs {
+		defineChoice(cmd.Flags(), &choice)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if len(args) != 1 { // not quoted: the second might be a password
@@ -60,16 +65,19 @@ func (a userAction) command(e *process.Env) *cobra.Command {
 			}
 		}
 		f.change = new(direct.Change(a.verb, "user", name))
+		if choice == useradmin.DeleteGrants {
+			*f.change = f.change.With("acls", string(choice))
+		}
 		err = f.withDirectory(cmd, e, func(ctx context.Context, d useradmin.Directory) error {
-			err := a.run(ctx, d, name, credentials)
-			if store, direct := d.(*users.Store); direct && err == nil {
+			err := a.run(ctx, d, name, credentials, choice)
+			if store, direct := d.(useradmin.Redis); direct && err == nil {
 				store.AwaitPropagation(ctx)
 			}
 			return err
 		})
 		switch {
 		case err != nil && !(*skip && errors.Is(err, a.skipError)):
-			return fmt.Errorf("%s %s: %w", a.verb, name, err)
+			return fmt.Errorf("%s %s: %w", a.verb, name, withChoiceAdvice(err))
 		case f.json:
 			return output.JSON(e.Out, map[string]any{"name": name, "changed": err == nil})
 		case err == nil:
@@ -78,6 +86,20 @@ func (a userAction) command(e *process.Env) *cobra.Command {
 		return nil
 	}
 	return cmd
+}
+
+func defineChoice(flags *pflag.FlagSet, choice *useradmin.Choice) {
+	flags.Func("acls", "`keep|delete` the ACLs that allow something to this name", func(text string) (err error) {
+		*choice, err = useradmin.ParseChoice(text)
+		return err
+	})
+}
+
+func withChoiceAdvice(err error) error {
+	if _, needsChoice := errors.AsType[*useradmin.GrantsError](err); needsChoice {
+		return fmt.Errorf("%w: add --acls keep or --acls delete", err)
+	}
+	return err
 }
 
 // passwordFlags describe a new password.

@@ -19,6 +19,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/settings"
 	"github.com/korvet-io/korvet/internal/cli/usage"
 	"github.com/korvet-io/korvet/internal/security/audit"
+	"github.com/korvet-io/korvet/internal/security/users"
 )
 
 // New returns korvet users.
@@ -40,18 +41,26 @@ give --config on a broker's machine.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newList(e), newCreateApp(e),
-		userAction{verb: "create", short: "Create a user", done: "Created user", run: useradmin.Create, password: true,
+		userAction{verb: "create", short: "Create a user", done: "Created user", run: useradmin.Create, password: true, choosesACLs: true,
 			example:  "  korvet users create ann --password-stdin < ann.password",
 			skipFlag: "if-not-exists", skipError: useradmin.ErrExists}.command(e),
 		userAction{verb: "set-password", short: "Replace a user's password", done: "Changed the password of user",
-			run: useradmin.Replace, password: true,
+			run: setPassword, password: true,
 			example:  "  korvet users set-password ann --password-stdin < ann.password",
 			skipFlag: "if-exists", skipError: useradmin.ErrUnknown}.command(e),
-		userAction{verb: "delete", short: "Delete a user and close its connections; its ACLs stay",
-			done: "Deleted user", run: useradmin.Replace,
-			example:  "  korvet users delete ann --if-exists",
+		userAction{verb: "delete", short: "Delete a user and close its connections",
+			done: "Deleted user", run: deleteUser, choosesACLs: true,
+			example:  "  korvet users delete ann --if-exists --acls delete",
 			skipFlag: "if-exists", skipError: useradmin.ErrUnknown}.command(e))
 	return cmd
+}
+
+func setPassword(ctx context.Context, d useradmin.Directory, name string, credentials []users.Change, _ useradmin.Choice) error {
+	return useradmin.Replace(ctx, d, name, credentials)
+}
+
+func deleteUser(ctx context.Context, d useradmin.Directory, name string, _ []users.Change, choice useradmin.Choice) error {
+	return useradmin.Delete(ctx, d, name, choice)
 }
 
 // usersFlags select where the users are.
@@ -128,6 +137,13 @@ func (f *usersFlags) withDirectory(
 	return use(ctx, useradmin.Broker{Client: client})
 }
 
+func signOnText(s *users.SignOn) string {
+	if s.IsActive {
+		return "single sign-on"
+	}
+	return "single sign-on, inactive"
+}
+
 func newList(e *process.Env) *cobra.Command {
 	var f usersFlags
 	list := func(ctx context.Context, d useradmin.Directory) error {
@@ -141,6 +157,9 @@ func newList(e *process.Env) *cobra.Command {
 		w := tabwriter.NewWriter(e.Out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(w, "USER\tMECHANISM\tITERATIONS")
 		for _, u := range all {
+			if u.SignOn != nil {
+				fmt.Fprintf(w, "%s\t%s\t-\n", escape.Line(u.Name), signOnText(u.SignOn))
+			}
 			for _, c := range u.Credentials {
 				fmt.Fprintf(w, "%s\t%s\t%d\n", escape.Line(u.Name), c.Mechanism, c.Iterations)
 			}

@@ -22,6 +22,8 @@ var (
 	ManyDeclarations = Feature{"more than 256 declared columns", 9}
 	// Views share their names with topics, and only its refresher may write to a materialized one.
 	Views = Feature{"views", 9}
+	// Accounts are kept in the users' records, from which an older broker would drop them.
+	Accounts = Feature{"single sign-on and personal passwords", 9}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

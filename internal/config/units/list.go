@@ -6,8 +6,17 @@ import (
 	"unicode"
 )
 
-// UserPrefix starts the principal of a user.
-const UserPrefix = "User:"
+// The prefixes of the principals that ACLs can name.
+const (
+	UserPrefix  = "User:"
+	GroupPrefix = "Group:"
+)
+
+// IsPrincipal reports whether text is one of the prefixes and a name.
+func IsPrincipal(text string) bool {
+	kind, name, _ := strings.Cut(text, ":")
+	return name != "" && (kind+":" == UserPrefix || kind+":" == GroupPrefix)
+}
 
 // isPadding also matches non-breaking and zero-width spaces and the byte order mark, which come with pasted text.
 func isPadding(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
@@ -104,6 +113,13 @@ func UserNameWarning(name string) string {
 
 // PrincipalWarning returns a warning about a principal that probably matches nobody, and otherwise "".
 func PrincipalWarning(principal string) string {
+	if group, isGroup := strings.CutPrefix(principal, GroupPrefix); isGroup {
+		if strings.Contains(group, "*") {
+			return "matches only a group of exactly that name: the only wildcard is User:*"
+		}
+		return NameWarning(group)
+	}
+
 	name := strings.TrimPrefix(principal, UserPrefix)
 	if name != "*" && strings.Contains(name, "*") && !IsSubject(name) {
 		return "matches only a user of exactly that name: the only wildcard is User:*"

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/kafka/scramwire"
 	"github.com/korvet-io/korvet/internal/security/users"
 )
 
@@ -40,7 +41,7 @@ func (h *securityHandler) describeUserSCRAMCredentials(
 }
 
 func describeUser(
-	name string, credentials []users.Parameters, duplicate bool,
+	name string, user *users.Description, duplicate bool,
 ) kmsg.DescribeUserSCRAMCredentialsResponseResult {
 	r := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name}
 	var err error
@@ -48,10 +49,11 @@ func describeUser(
 	case duplicate:
 		err = refuse(kerr.DuplicateResource,
 			"Cannot describe SCRAM credentials for the same user twice in a single request: %s", name)
-	case len(credentials) == 0:
+	case user == nil:
 		err = refuse(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", name)
 	default:
-		for _, p := range credentials {
+		scramwire.SetSignOn(&r, user.SignOn)
+		for _, p := range user.Credentials {
 			r.CredentialInfos = append(r.CredentialInfos, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{
 				Mechanism: int8(p.Mechanism), Iterations: p.Iterations,
 			})

@@ -9,6 +9,6 @@ import (
 // noUsers accepts changes and stays empty. Package app tests these APIs with the real store.
 type noUsers struct{}
 
-func (noUsers) List(context.Context) (map[string][]users.Parameters, error)     { return nil, nil }
+func (noUsers) List(context.Context) (map[string]*users.Description, error)     { return nil, nil }
 func (noUsers) Apply(context.Context, []users.Change) (map[string]error, error) { return nil, nil }
 func (noUsers) AwaitPropagation(context.Context)                                {}

@@ -41,6 +41,7 @@ type Relay struct {
 
 type request struct {
 	User    []byte     `json:"user"` // JSON would alter a string that is not UTF-8
+	Groups  []string   `json:"groups,omitempty"`
 	Address netip.Addr `json:"address"`
 	Route   string     `json:"route,omitempty"`
 	Frame   []byte     `json:"frame"`
@@ -51,11 +52,15 @@ type request struct {
 }
 
 func newRequest(c security.Caller, frame []byte) request {
-	return request{User: []byte(c.Principal.Name()), Address: c.Address, Route: c.Route, IsRefresher: c.IsRefresher, Frame: frame}
+	return request{
+		User: []byte(c.Principal.Name()), Groups: slices.Collect(c.Principal.Groups()), Address: c.Address, Route: c.Route,
+		IsRefresher: c.IsRefresher, Frame: frame,
+	}
 }
 
 func (q *request) caller() security.Caller {
-	return security.Caller{Principal: security.User(string(q.User)), Address: q.Address, Route: q.Route, IsRefresher: q.IsRefresher}
+	principal := security.User(string(q.User)).InGroups(q.Groups)
+	return security.Caller{Principal: principal, Address: q.Address, Route: q.Route, IsRefresher: q.IsRefresher}
 }
 
 type response struct {

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,9 @@ const (
 
 // errLoginEnded closes a connection after its remaining responses. The reason has been reported.
 var errLoginEnded = errors.New("login ended")
+
+// errOtherGroups closes a connection without an error code. Its caller cannot change, so the client must connect again.
+var errOtherGroups = fmt.Errorf("%w on this connection: the user's groups have changed", security.ErrUnavailable)
 
 // login is the state of a connection's authentication. Only the reading goroutine uses it.
 type login struct {
@@ -73,8 +77,10 @@ func (c *conn) startSession(id security.Identity) (time.Duration, error) {
 	switch previous := c.session.Load(); {
 	case previous == nil:
 		c.info.Caller.Principal = id.Principal
-	case previous.Principal != id.Principal:
+	case previous.Principal.Name() != id.Principal.Name():
 		return 0, &security.LoginError{User: id.Principal.Name(), Reason: "re-authentication must not change the user"}
+	case previous.Principal != id.Principal:
+		return 0, errOtherGroups
 	}
 	now := c.srv.now()
 	lifetime := c.srv.set.MaxSession
@@ -94,7 +100,7 @@ func (c *conn) startSession(id security.Identity) (time.Duration, error) {
 	return lifetime, nil
 }
 
-// revoked reports whether the connection's user was deleted. Any goroutine may call it.
+// revoked reports whether the connection's login no longer holds. Any goroutine may call it.
 func (c *conn) revoked() bool {
 	id := c.session.Load()
 	return id != nil && id.Revoked != nil && id.Revoked()

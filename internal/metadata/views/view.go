@@ -116,6 +116,8 @@ type Column struct {
 type Owner struct {
 	Name    []byte     `json:"name"`    // JSON would alter a string that is not UTF-8.
 	Address netip.Addr `json:"address"` // ACLs may depend on it.
-	// IsStoredUser means that the owner has logged in as one of korvet's own users, who can be deleted.
-	IsStoredUser bool `json:"stored_user,omitempty"`
+	// UserID is set if the owner has logged in as one of korvet's own users, who can be deleted.
+	UserID string `json:"user_id,omitempty"`
+	// Groups are those of another owner's token. Nothing tells whether it is still in them, so they can only deny.
+	Groups []string `json:"groups,omitempty"`
 }

@@ -189,9 +189,9 @@ func (p *Plan) addGroups(ctx context.Context, m *Move) {
 func (p *Plan) addUsers(ctx context.Context, m *Move) {
 	users, err := m.o.From.Admin.DescribeUserSCRAMs(ctx)
 	if err != nil {
-		add(&p.NotMoved, "passwords: create the users with `korvet users`")
+		add(&p.NotMoved, "passwords: create the users with `korvet users create --acls keep`")
 	} else if len(users) > 0 {
-		add(&p.NotMoved, "the passwords of %s: create these users with `korvet users`",
+		add(&p.NotMoved, "the passwords of %s: create these users with `korvet users create --acls keep`",
 			strings.Join(slices.Sorted(maps.Keys(users)), ", "))
 	}
 }

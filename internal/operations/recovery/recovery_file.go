@@ -103,7 +103,7 @@ func (p *Plan) planHashes(ctx context.Context, s Source, redis recoveryfile.Redi
 	case len(users) > 0:
 		hashes[recoveryfile.Users] = users
 	case p.state.HasUsers:
-		p.notRestored("users that Redis lacks: the recovery file has them only with %s. Add them with korvet users create",
+		p.notRestored("users that Redis lacks: the recovery file has them only with %s. Add them with korvet users create --acls keep",
 			setting)
 	}
 	for _, name := range slices.Sorted(maps.Keys(hashes)) {

@@ -1,8 +1,11 @@
 package refresh
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/metadata/views"
 	"github.com/korvet-io/korvet/internal/query/engine"
@@ -13,9 +16,14 @@ import (
 // route names refreshes in the audit log's entries about refusals.
 const route = "refresh"
 
-// asOwner returns a context whose caller is a view's owner.
-func asOwner(ctx context.Context, v *views.View) context.Context {
-	return security.WithCaller(ctx, security.Caller{Principal: security.User(string(v.Owner.Name)), Address: v.Owner.Address, Route: route})
+// asOwner returns a context whose caller is a view's owner. If the owner cannot be found, checkOwner says so.
+func (r *Refresher) asOwner(ctx context.Context, v *views.View) context.Context {
+	principal := security.User(string(v.Owner.Name)).InGroups(v.Owner.Groups)
+	if v.Owner.UserID != "" {
+		standing, _ := r.Standing(principal.Name())
+		principal = principal.InGroups(slices.Collect(standing.Principal.Groups()))
+	}
+	return security.WithCaller(ctx, security.Caller{Principal: principal, Address: v.Owner.Address, Route: route})
 }
 
 // checkOwner fails unless the owner, who is the caller in ctx, could still run the view's query. It sends no request.
@@ -26,19 +34,46 @@ func (r *Refresher) checkOwner(ctx context.Context, v *views.View, in inputs) er
 			"restore that, or let another user replace the view", owner.Principal.Name(), cause)}
 	}
 
-	if v.Owner.IsStoredUser {
-		exists, err := r.IsStoredUser(owner.Principal.Name())
-		if err != nil {
+	if v.Owner.UserID != "" {
+		standing, err := r.Standing(owner.Principal.Name())
+		switch {
+		case err != nil:
 			return err
-		} else if !exists {
-			return stopped("who has been deleted")
+		case !standing.HasAccess:
+			return stopped("who has been deleted, or must sign in again")
+		case standing.ID != v.Owner.UserID:
+			return &engine.Error{Kind: engine.Denied, Message: fmt.Sprintf(
+				"the view's owner %s has been deleted, and is not the present user of that name: replace the view", owner.Principal.Name())}
+		case standing.Principal != owner.Principal:
+			return errors.New("the groups of the view's owner have just changed")
 		}
 	}
 
+	if name, err := r.unreadable(ctx, in); err != nil || name != "" {
+		return cmp.Or(err, stopped("who may no longer read "+name))
+	}
+	if len(v.Owner.Groups) == 0 {
+		return nil
+	}
+
+	// The view would otherwise go on after its owner has left the group.
+	alone := owner
+	alone.Principal = security.User(owner.Principal.Name())
+	if name, err := r.unreadable(security.WithCaller(ctx, alone), in); err != nil || name != "" {
+		return cmp.Or[error](err, &engine.Error{Kind: engine.Denied, Message: fmt.Sprintf(
+			"a materialized view cannot rely on the groups in a token, which korvet cannot check later: allow %s to read %s",
+			alone.Principal, name)})
+	}
+	return nil
+}
+
+// unreadable returns an input that the caller in ctx may not read, or "".
+func (r *Refresher) unreadable(ctx context.Context, in inputs) (string, error) {
 	access, err := r.Access(ctx)
 	if err != nil {
-		return err
+		return "", err
 	}
+
 	var names []string
 	for _, used := range in.views {
 		names = append(names, used.Name)
@@ -48,8 +83,8 @@ func (r *Refresher) checkOwner(ctx context.Context, v *views.View, in inputs) er
 	}
 	for _, name := range names {
 		if !access.Allows(acl.Read, acl.Topic, name) {
-			return stopped("who may no longer read " + name)
+			return name, nil
 		}
 	}
-	return nil
+	return "", nil
 }

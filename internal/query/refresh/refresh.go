@@ -23,7 +23,7 @@ func (t *task) refresh(ctx context.Context, began time.Time) error {
 	}
 
 	// The sources are read before the turn, so that views which are due together share that work.
-	ctx = asOwner(ctx, v)
+	ctx = t.asOwner(ctx, v)
 	j, pinned, err := t.newJob(ctx, set, v, viewcatalog.ToRun)
 	if err != nil {
 		return err

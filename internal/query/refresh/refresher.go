@@ -29,6 +29,7 @@ import (
 	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/util/wait"
 )
 
@@ -60,8 +61,8 @@ type Settings struct {
 
 	// Access returns the rights of the security.Caller in a context.
 	Access func(context.Context) (acl.Access, error)
-	// IsStoredUser reports whether one of korvet's own users has a name.
-	IsStoredUser func(name string) (bool, error)
+	// Standing describes one of korvet's own users, from memory.
+	Standing func(name string) (users.Standing, error)
 	// RefuseSQL returns why this broker runs no queries for a caller, or nil.
 	RefuseSQL func(security.Caller) error
 	Log       *slog.Logger

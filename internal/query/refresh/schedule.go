@@ -55,7 +55,7 @@ func (r *Refresher) startDue(ctx context.Context, set views.Set, requests map[st
 		v := set[t.name]
 		mark := in.mark(marks)
 		mayBeIdle := err == nil && len(requests[t.name]) == 0 && t.isUnchanged(mark, now)
-		if mayBeIdle && r.checkOwner(asOwner(ctx, v), v, in) == nil {
+		if mayBeIdle && r.checkOwner(r.asOwner(ctx, v), v, in) == nil {
 			t.skip(v, now)
 		} else {
 			t.start(round{began: now, mark: mark, view: v, requests: requests[t.name]})

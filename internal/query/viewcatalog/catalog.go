@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/security/audit"
+	"github.com/korvet-io/korvet/internal/security/users"
 )
 
 // Settings configure a Catalog. Their functions must be safe for concurrent use.
@@ -36,8 +37,8 @@ type Settings struct {
 	FindTable func(name string) metadata.Table
 	// Access returns the rights of the security.Caller in a context.
 	Access func(context.Context) (acl.Access, error)
-	// IsStoredUser reports whether one of korvet's own users has a name.
-	IsStoredUser func(name string) (bool, error)
+	// Standing describes one of korvet's own users, from memory.
+	Standing func(name string) (users.Standing, error)
 	// CheckFormat fails if the installation's storage format is too old for views.
 	CheckFormat func() error
 	Audit       *audit.Log // may be nil

@@ -169,11 +169,17 @@ func (c *change) checkNewName(name string) error {
 // put makes a changed view the caller's, and stores it in the draft if the caller can run it.
 func (c *change) put(v *views.View, action string) error {
 	caller := security.CallerFrom(c.ctx)
-	isStoredUser, err := c.settings.IsStoredUser(caller.Principal.Name())
+	standing, err := c.settings.Standing(caller.Principal.Name())
 	if err != nil {
 		return err
 	}
-	v.Owner = views.Owner{Name: []byte(caller.Principal.Name()), Address: caller.Address, IsStoredUser: isStoredUser}
+
+	v.Owner = views.Owner{Name: []byte(caller.Principal.Name()), Address: caller.Address}
+	if standing.HasAccess && standing.Principal == caller.Principal {
+		v.Owner.UserID = standing.ID
+	} else {
+		v.Owner.Groups = slices.Collect(caller.Principal.Groups())
+	}
 	v.Revision = rand.Text()
 	if v.IsMaterialized() { // Until the commit, the view stands for its new query.
 		v.Materialization.Result = nil

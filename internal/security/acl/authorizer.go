@@ -28,10 +28,15 @@ const (
 // ErrTooMany is a creation that would exceed the limits of a cluster.
 var ErrTooMany = fmt.Errorf("a cluster can have at most %d ACLs with %d MiB in total", maxACLs, maxACLBytes>>20)
 
+// Key returns the key of a namespace's ACLs.
+func Key(namespace string) string { return namespace + ":acls" }
+
 // Options configure an Authorizer.
 type Options struct {
 	Hash       metadata.HashOptions
 	SuperUsers []security.Principal
+	// SuperGroups are the groups whose members are super users.
+	SuperGroups []string
 	// AllowIfNoACL opens resources that no ACL applies to (allow.everyone.if.no.acl.found).
 	AllowIfNoACL bool
 	// MaxAge returns how old the ACLs may be when a request begins.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security"
 )
 
 // The enumerations are those of Kafka's protocol.
@@ -55,6 +57,9 @@ const (
 	twoPhaseCommitName           = "TWO_PHASE_COMMIT"
 
 	maxBindingBytes = 4096
+
+	userPrefix  = "User:"
+	groupPrefix = "Group:"
 )
 
 // ErrInvalid is an ACL or filter that is not well formed.
@@ -109,10 +114,18 @@ func (p Pattern) covers(name string) bool {
 // Binding is one ACL.
 type Binding struct {
 	Pattern
-	Principal  string // User:name or User:*
+	Principal  string // User:name, User:* or Group:name
 	Host       string // an IP address, a CIDR range (KIP-1276) or *
 	Operation  Operation
 	Permission Permission
+}
+
+// AppliesTo reports whether the ACL names a user, one of its groups, or everyone.
+func (b Binding) AppliesTo(p security.Principal) bool {
+	if group, isGroup := strings.CutPrefix(b.Principal, groupPrefix); isGroup {
+		return p.IsIn(group)
+	}
+	return b.Principal == p.String() || b.Principal == userPrefix+Wildcard
 }
 
 // Validate returns ErrInvalid with the reason if b cannot be stored.
@@ -134,7 +147,7 @@ func (b Binding) Validate() error {
 	case b.Resource == Cluster && b.Name != ClusterName:
 		reason = "the only valid name of the CLUSTER resource is " + ClusterName
 	case !strings.Contains(b.Principal, ":") || strings.Contains(b.Principal, separator):
-		reason = fmt.Sprintf("principal %q is not of the form User:name", b.Principal)
+		reason = fmt.Sprintf("principal %q is not of the form User:name or Group:name", b.Principal)
 	case !validHost(b.Host):
 		reason = fmt.Sprintf("host %q is not an IP address, a CIDR range or *", b.Host)
 	default:

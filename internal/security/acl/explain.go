@@ -30,7 +30,10 @@ type Decision struct {
 
 // IsSuperUser reports whether ACLs are enabled and do not apply to a principal.
 func (a *Authorizer) IsSuperUser(p security.Principal) bool {
-	return a != nil && slices.Contains(a.opt.SuperUsers, p)
+	if a == nil {
+		return false
+	}
+	return slices.Contains(a.opt.SuperUsers, security.User(p.Name())) || slices.ContainsFunc(a.opt.SuperGroups, p.IsIn)
 }
 
 // Explain decides an operation under the ACLs that Redis has now, and records no denial. For a caller without an
@@ -57,8 +60,7 @@ func (a *Authorizer) Explain(
 func (a Access) explain(op Operation, t ResourceType, name string) Decision {
 	d := Decision{Allowed: a.Allows(op, t, name)}
 	for _, b := range a.acls.bindings {
-		forCaller := b.Principal == a.caller.Principal.String() || b.Principal == "User:"+Wildcard
-		if b.Resource != t || !b.covers(name) || !forCaller {
+		if b.Resource != t || !b.covers(name) || !b.AppliesTo(a.caller.Principal) {
 			continue
 		}
 		r := ruleOf(b)

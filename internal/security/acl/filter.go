@@ -10,6 +10,14 @@ import (
 // applies to the resource name, including wildcards and prefixes.
 type Filter kmsg.DeleteACLsRequestFilter
 
+// Everything returns the filter that selects all ACLs.
+func Everything() Filter {
+	return Filter{
+		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	}
+}
+
 // Validate returns ErrInvalid if an enumeration has an unknown value.
 func (f *Filter) Validate() error {
 	if f.ResourceType < kmsg.ACLResourceTypeAny || f.ResourceType > kmsg.ACLResourceTypeUser ||

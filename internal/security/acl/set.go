@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"iter"
 	"net/netip"
 	"slices"
 	"strings"
@@ -8,11 +9,13 @@ import (
 	"github.com/korvet-io/korvet/internal/security"
 )
 
-// set is an immutable index of all ACLs. A decision takes a few map lookups, however many ACLs there are.
+// set is an immutable index of all ACLs. A decision takes a few map lookups and one for each of the caller's groups,
+// however many ACLs there are.
 type set struct {
 	bindings []Binding
 	byUser   map[string]*index // by user name or wildcard
-	patterns index             // of all principals, without rules
+	byGroup  map[string]*index
+	patterns index // of all principals, without rules
 }
 
 // index finds the rules that apply to a resource.
@@ -30,7 +33,7 @@ type rule struct {
 
 // decodeSet fails if any field is unreadable, because that field may be a denial.
 func decodeSet(fields map[string]string) (*set, error) {
-	s := &set{bindings: make([]Binding, 0, len(fields)), byUser: map[string]*index{}}
+	s := &set{bindings: make([]Binding, 0, len(fields)), byUser: map[string]*index{}, byGroup: map[string]*index{}}
 	for field := range fields {
 		b, err := parseField(field)
 		if err != nil {
@@ -38,16 +41,21 @@ func decodeSet(fields map[string]string) (*set, error) {
 		}
 		s.bindings = append(s.bindings, b)
 		s.patterns.add(b.Pattern)
-		user, isUser := strings.CutPrefix(b.Principal, "User:")
-		if !isUser {
-			continue
+		if user, isUser := strings.CutPrefix(b.Principal, userPrefix); isUser {
+			addRule(s.byUser, user, b)
 		}
-		if s.byUser[user] == nil {
-			s.byUser[user] = &index{}
+		if group, isGroup := strings.CutPrefix(b.Principal, groupPrefix); isGroup {
+			addRule(s.byGroup, group, b)
 		}
-		s.byUser[user].add(b.Pattern, ruleOf(b))
 	}
 	return s, nil
+}
+
+func addRule(indexes map[string]*index, name string, b Binding) {
+	if indexes[name] == nil {
+		indexes[name] = &index{}
+	}
+	indexes[name].add(b.Pattern, ruleOf(b))
 }
 
 func ruleOf(b Binding) rule {
@@ -105,14 +113,24 @@ func (r *rule) applies(op Operation, from netip.Addr) bool {
 	return false
 }
 
-func (s *set) indexesOf(c security.Caller) [2]*index {
-	return [2]*index{s.byUser[c.Principal.Name()], s.byUser[Wildcard]}
+// indexesOf returns the indexes of the principals that stand for a caller. Those without ACLs are nil.
+func (s *set) indexesOf(c security.Caller) iter.Seq[*index] {
+	return func(yield func(*index) bool) {
+		if !yield(s.byUser[c.Principal.Name()]) || !yield(s.byUser[Wildcard]) {
+			return
+		}
+		for group := range c.Principal.Groups() {
+			if !yield(s.byGroup[group]) {
+				return
+			}
+		}
+	}
 }
 
 // allows reports whether an ACL allows the operation and none denies it.
 func (s *set) allows(c security.Caller, op Operation, target Pattern) bool {
 	var allowed, denied bool
-	for _, x := range s.indexesOf(c) {
+	for x := range s.indexesOf(c) {
 		x.visit(target, func(rules []rule) {
 			for i := range rules {
 				if r := &rules[i]; r.applies(op, c.Address) {
@@ -126,7 +144,7 @@ func (s *set) allows(c security.Caller, op Operation, target Pattern) bool {
 
 // allowsAny reports whether the operation is allowed on at least one resource of a type, existing or not.
 func (s *set) allowsAny(c security.Caller, op Operation, t ResourceType) bool {
-	for _, x := range s.indexesOf(c) {
+	for x := range s.indexesOf(c) {
 		if x == nil {
 			continue
 		}

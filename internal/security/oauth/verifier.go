@@ -31,6 +31,7 @@ type Options struct {
 	Issuer        string
 	Audiences     []string // a token must name one in aud or, if it has none, in client_id
 	SubjectClaim  string
+	GroupsClaim   string // see Claims.Groups
 	Now           func() time.Time
 	Log           *slog.Logger
 
@@ -72,13 +73,17 @@ func (v *Verifier) Verify(ctx context.Context, token string) (*security.Identity
 	if reason := v.checkClaims(name, c); reason != "" {
 		return nil, &security.LoginError{User: name, Reason: reason}
 	}
-	return &security.Identity{Principal: security.User(name), Expires: c.Expiry.Time()}, nil
+	groups, err := c.all.Groups(v.opt.GroupsClaim)
+	if err != nil {
+		return nil, &security.LoginError{User: name, Reason: err.Error()}
+	}
+	return &security.Identity{Principal: security.User(name).InGroups(groups), Expires: c.Expiry.Time()}, nil
 }
 
 // claims are the registered claims of a token, and all its claims by name.
 type claims struct {
 	jwt.Claims
-	all map[string]any
+	all Claims
 }
 
 // verifiedClaims returns nil unless one of the keys has signed the token.

@@ -52,10 +52,13 @@ func (e *scramExchange) Step(_ context.Context, message []byte) ([]byte, *securi
 	reply, err := e.conversation.Step(string(message))
 	proven := err == nil && e.conversation.Valid()
 	if !proven {
-		reply, proven = e.verifyRepeatedNonce(string(message))
+		reply, proven = e.verifyRepeatedNonce(e.credential, string(message))
 	}
 	if !proven {
 		reply, proven = e.verifyPrepared(string(message))
+	}
+	if !proven {
+		reply, proven = e.verifyPersonal(string(message))
 	}
 	id, err := e.store.Finish(e.user, e.credential, proven)
 	if err != nil {
@@ -94,13 +97,13 @@ func (e *scramExchange) lookup(name string) (scram.StoredCredentials, error) {
 // verifyRepeatedNonce checks the final message of older librdkafka versions, such as the one in Debian 12's kcat. They put
 // their nonce in front of the combined nonce again, which xdg-go/scram rejects. Only that exact message is accepted, with the
 // proof of RFC 5802, section 3. The proof still covers the server's nonce, so it cannot be replayed.
-func (e *scramExchange) verifyRepeatedNonce(clientFinal string) (serverFinal string, proven bool) {
+func (e *scramExchange) verifyRepeatedNonce(c users.Credential, clientFinal string) (serverFinal string, proven bool) {
 	bare, ok := strings.CutPrefix(e.clientFirst, "n,,")
 	if !ok {
 		return "", false
 	}
 	_, clientNonce, _ := strings.Cut(bare, ",r=")
-	return e.verifyProof(e.credential, clientFinal, clientNonce+e.nonce())
+	return e.verifyProof(c, clientFinal, clientNonce+e.nonce())
 }
 
 // verifyPrepared checks the final message of a client that has normalized a password with SASLprep.
@@ -110,6 +113,22 @@ func (e *scramExchange) verifyPrepared(clientFinal string) (serverFinal string, 
 		return "", false
 	}
 	return e.verifyProof(prepared, clientFinal, e.nonce())
+}
+
+// verifyPersonal tries the user's personal passwords, which have the salt that the client has been sent. The one that
+// matches becomes the exchange's credential.
+func (e *scramExchange) verifyPersonal(clientFinal string) (serverFinal string, proven bool) {
+	for _, c := range e.store.PersonalCredentials(e.user, e.mechanism) {
+		serverFinal, proven = e.verifyProof(c, clientFinal, e.nonce())
+		if !proven {
+			serverFinal, proven = e.verifyRepeatedNonce(c, clientFinal)
+		}
+		if proven {
+			e.credential = c
+			return serverFinal, true
+		}
+	}
+	return "", false
 }
 
 // nonce returns the client's and the server's together.

@@ -75,11 +75,12 @@ func (s *Store) CreateInitial(ctx context.Context, initial Initial) (created boo
 
 		writes := map[string]string{secretField: newSecret()}
 		for name, credentials := range initial {
-			record, err := json.Marshal(&user{ID: rand.Text(), Credentials: credentials})
+			u := &user{ID: rand.Text(), Credentials: credentials}
+			record, err := u.encode()
 			if err != nil {
 				return nil, err
 			}
-			writes[userPrefix+name] = string(record)
+			writes[userPrefix+name] = record
 		}
 		return writes, nil
 	})

@@ -3,7 +3,6 @@ package users
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
 	"fmt"
 	"strings"
 
@@ -40,23 +39,30 @@ func (s *Store) Lacks(name string, m Mechanism) bool {
 }
 
 // Finish returns the user's identity if the client has proven that it knows the password of c, and c is still in force.
+// c comes from Credential or from PersonalCredentials.
 func (s *Store) Finish(name string, c Credential, proven bool) (*security.Identity, error) {
 	snap, err := s.current()
 	if err != nil {
 		return nil, err
 	}
-	switch u, current := snap.lookup(name, c.Mechanism); {
+
+	u, own := snap.lookup(name, c.Mechanism)
+	switch {
 	case snap.users[name] == nil:
 		return nil, &security.LoginError{User: name, Reason: "unknown user", MayBeSecret: true}
 	case u == nil:
 		return nil, &security.LoginError{User: name, Reason: "the user has no credential for this mechanism"}
-	case !proven || !bytes.Equal(c.StoredKey, current.StoredKey):
-		return nil, &security.LoginError{User: name, Reason: "wrong password"}
-	default:
-		id := s.identity(name, u.ID)
-		id.PasswordChanged = func() bool { return s.isReplaced(name, current) }
-		return id, nil
 	}
+	found := u.findPassword(own, func(other Credential) bool { return bytes.Equal(c.StoredKey, other.StoredKey) })
+	if !proven || found == nil {
+		return nil, &security.LoginError{User: name, Reason: "wrong password"}
+	}
+
+	id, err := s.identity(u, found.passwordID)
+	if err == nil {
+		id.PasswordChanged = func() bool { return s.isReplaced(name, own) }
+	}
+	return id, err
 }
 
 // isReplaced reports whether a user no longer has a credential.
@@ -69,19 +75,37 @@ func (s *Store) isReplaced(name string, c Credential) bool {
 	return !bytes.Equal(c.StoredKey, current.StoredKey)
 }
 
-func (s *Store) identity(name, id string) *security.Identity {
-	return &security.Identity{Principal: security.User(name), Revoked: func() bool {
-		snap, _ := s.hash.Get() // a Redis outage does not end sessions
-		if snap == nil {
-			return true
-		}
-		u := snap.users[name]
-		return u == nil || u.ID != id
-	}}
+// identity completes a login with correct credentials.
+func (s *Store) identity(u *user, passwordID string) (*security.Identity, error) {
+	principal, id := u.principal, u.ID // An open connection must not keep the user's record in memory.
+	if reason := u.refusal(passwordID, s.now()); reason != "" {
+		return nil, &security.LoginError{User: principal.Name(), Reason: reason}
+	}
+
+	isRevoked := func() bool {
+		current := s.lastKnown(principal.Name(), passwordID)
+		return current == nil || current.ID != id || current.principal != principal
+	}
+	return &security.Identity{Principal: principal, PasswordID: passwordID, Revoked: isRevoked}, nil
 }
 
-// CheckPassword compares a password with the user's most recently set credential. A correct one is cached, because HTTP
-// clients send it with every request. The errors are *security.LoginError and security.ErrUnavailable.
+// lastKnown returns a user unless its access has ended, or that of the personal password. The copy may be out of date,
+// because a Redis outage does not end sessions.
+func (s *Store) lastKnown(name, passwordID string) *user {
+	snap := s.hash.Last()
+	if snap == nil {
+		return nil
+	}
+
+	u := snap.users[name]
+	if u == nil || u.refusal(passwordID, s.now()) != "" {
+		return nil
+	}
+	return u
+}
+
+// CheckPassword compares a password with the user's most recently set credential, and with its personal passwords. A
+// correct one is cached, because HTTP clients send it with every request. The errors are *security.LoginError and security.ErrUnavailable.
 func (s *Store) CheckPassword(ctx context.Context, name, password string) (*security.Identity, error) {
 	snap, err := s.current()
 	if err != nil {
@@ -92,20 +116,30 @@ func (s *Store) CheckPassword(ctx context.Context, name, password string) (*secu
 	if err != nil {
 		return nil, fmt.Errorf("%w: hash password: %w", security.ErrUnavailable, err)
 	}
-	proven := c.Accepts(clientKey) && !strings.Contains(password, "\x00") // HMAC ignores a key's trailing zeros
-	id, err := s.Finish(name, c, proven)
-	if err == nil {
-		id.IssueToken, id.StartSession = s.tokenIssuer(name, clientKey, s.now()), s.sessionStarter(name, clientKey)
+
+	found := u.findKey(clientKey)
+	proven := found != nil && !strings.Contains(password, "\x00") // HMAC ignores a key's trailing zeros
+	if proven {
+		c = found.Credential
 	}
-	return id, err
+	id, err := s.Finish(name, c, proven)
+	if err != nil {
+		return nil, err
+	}
+
+	id.IssueToken = s.tokenIssuer(name, clientKey, s.now())
+	if id.PasswordID == "" { // A session can create passwords, so one that expires could renew itself.
+		id.StartSession = s.sessionStarter(name, clientKey)
+	}
+	return id, nil
 }
 
 // clientKey derives a password's key with the salt of c. u is nil for a decoy.
 func (s *Store) clientKey(ctx context.Context, u *user, c Credential, password string) ([]byte, error) {
-	digest := SHA256.HMAC(c.ServerKey, password)
+	digest := string(SHA256.HMAC(c.ServerKey, password))
 	if u != nil {
-		if cached := u.verified.Load(); cached != nil && hmac.Equal(cached.digest, digest) {
-			return cached.clientKey, nil
+		if cached, found := u.verified.Load(digest); found {
+			return cached.([]byte), nil
 		}
 	}
 	select {
@@ -119,8 +153,8 @@ func (s *Store) clientKey(ctx context.Context, u *user, c Credential, password s
 		return nil, err
 	}
 	key := attempt.clientKey()
-	if c.Accepts(key) && u != nil {
-		u.verified.Store(&verifiedPassword{digest, key})
+	if u.findKey(key) != nil && !strings.HasSuffix(password, "\x00") { // so only one entry for each password
+		u.verified.Store(digest, key)
 	}
 	return key, nil
 }

@@ -1,11 +1,9 @@
 package users
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -16,8 +14,8 @@ import (
 	"github.com/korvet-io/korvet/internal/security"
 )
 
-// A console session is a token under its own key, so that it cannot be used or renewed as an access token. Only its end
-// is stored.
+// A console session is a token under its own key, so that it cannot be used or renewed as an access token. After a login
+// by password, only its end is stored. See account.Sessions for a sign-in through the provider.
 
 // maxLoggedOut bounds the ended sessions in a user's record.
 const maxLoggedOut = 16
@@ -66,34 +64,56 @@ func (s *Store) sessionStarter(name string, clientKey []byte) func(time.Duration
 
 // CheckSession verifies a session that any process of the cluster started. Its errors are those of CheckToken.
 func (s *Store) CheckSession(token string) (*security.Identity, error) {
-	u, claims, err := s.open(sessionKey, token)
+	u, claims, err := s.openSession(token)
 	if err != nil {
 		return nil, err
 	}
-	if u.LoggedOut.includes(claims.ID, int64(*claims.Expiry)) {
-		return nil, &security.LoginError{User: claims.Subject, Reason: "the session was logged out"}
+
+	id, err := s.identity(u, "")
+	if err != nil {
+		return nil, err
 	}
-	id := s.identity(claims.Subject, u.ID)
 	id.Expires = claims.Expiry.Time()
 	return id, nil
 }
 
+// openSession returns the user and the claims of a session that has not ended.
+func (s *Store) openSession(token string) (*user, *tokenClaims, error) {
+	u, claims, err := s.open(sessionKey, token)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	isProven := u.Credentials[0].Accepts(claims.ClientKey)
+	if u.Account != nil {
+		_, isProven = u.Account.Sessions[sessionHash(claims.ClientKey)]
+	}
+	switch {
+	case !isProven:
+		return nil, nil, revoked(sessionKey, claims)
+	case u.LoggedOut.includes(claims.ID, int64(*claims.Expiry)):
+		return nil, nil, &security.LoginError{User: claims.Subject, Reason: "the session was logged out"}
+	}
+	return u, claims, nil
+}
+
 // EndSession makes all processes refuse a session. It works with Redis full, and does nothing for an invalid session.
 func (s *Store) EndSession(ctx context.Context, token string) error {
-	known, claims, err := s.open(sessionKey, token)
+	known, claims, err := s.openSession(token)
 	if errors.Is(err, security.ErrUnavailable) {
 		return err
-	} else if err != nil || known.LoggedOut.includes(claims.ID, int64(*claims.Expiry)) {
+	} else if err != nil {
 		return nil
 	}
-	field := userPrefix + claims.Subject
-	return s.hash.Update(ctx, func(fields map[string]string) (map[string]string, error) {
-		u := cmp.Or(decodeUser(fields[field]), &user{})
-		if u.ID != known.ID { // deleted meanwhile
-			return nil, nil
+
+	return s.changeUsers(ctx, []string{claims.Subject}, func(_ string, u *user) error {
+		switch {
+		case u.ID != known.ID: // deleted and created again meanwhile
+		case u.Account != nil:
+			delete(u.Account.Sessions, sessionHash(claims.ClientKey))
+		default:
+			u.LoggedOut.add(claims.ID, int64(*claims.Expiry), s.now().Unix())
 		}
-		u.LoggedOut.add(claims.ID, int64(*claims.Expiry), s.now().Unix())
-		encoded, err := json.Marshal(u)
-		return map[string]string{field: string(encoded)}, err
+		return nil
 	})
 }

@@ -10,7 +10,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/security"
 )
 
 // The fields of the Redis hash.
@@ -27,11 +30,37 @@ type user struct {
 	Credentials []Credential `json:"credentials"` // newest first
 	LoggedOut   loggedOut    `json:"logged_out,omitzero"`
 
-	verified atomic.Pointer[verifiedPassword]
+	Passwords []personalPassword `json:"passwords,omitempty"`
+	// Account is set if the user signs in through the provider. Nobody knows the password of its Credentials, which give
+	// the salts of its personal passwords.
+	Account *account `json:"account,omitempty"`
+
+	// Only the users of a snapshot have these.
+	record    string
+	principal security.Principal
+	verified  sync.Map // the client keys of correct passwords, by a keyed hash of the password
 }
 
-// verifiedPassword caches the derivation of a correct password, which a keyed hash identifies.
-type verifiedPassword struct{ digest, clientKey []byte }
+// refusal returns why a correct password or session gives no access now, or "".
+func (u *user) refusal(passwordID string, now time.Time) string {
+	if u.Account != nil && !u.Account.isActive(now) {
+		return "the provider no longer confirms the user, who must sign in to the console again"
+	}
+	if passwordID == "" {
+		return ""
+	}
+
+	isInForce := func(p personalPassword) bool { return p.ID == passwordID && !p.hasExpired(now) }
+	if !slices.ContainsFunc(u.Passwords, isInForce) {
+		return "the personal password has expired"
+	}
+	return ""
+}
+
+func (u *user) encode() (string, error) {
+	encoded, err := json.Marshal(u)
+	return string(encoded), err
+}
 
 // decodeUser returns nil unless value is a usable record.
 func decodeUser(value string) *user {
@@ -54,8 +83,9 @@ type snapshot struct {
 	byMechanism map[Mechanism][]Credential // in the order of the users' names
 }
 
-// newSnapshot skips damaged records, so that one of them locks out only its own user.
-func newSnapshot(fields map[string]string, log *slog.Logger) *snapshot {
+// newSnapshot skips damaged records, so that one of them locks out only its own user. It takes unchanged users from the
+// previous snapshot, which keeps their verified passwords.
+func newSnapshot(fields map[string]string, previous *snapshot, log *slog.Logger) *snapshot {
 	s := &snapshot{secret: []byte(fields[secretField]), users: map[string]*user{}, byMechanism: map[Mechanism][]Credential{}}
 	if len(s.secret) == 0 {
 		s.secret = []byte(rand.Text())
@@ -65,7 +95,10 @@ func newSnapshot(fields map[string]string, log *slog.Logger) *snapshot {
 		if !ok {
 			continue
 		}
-		u := decodeUser(fields[field])
+		u := previous.users[name]
+		if u == nil || u.record != fields[field] {
+			u = loadUser(name, fields[field])
+		}
 		if u == nil {
 			log.Error("ignoring a damaged user record: create the user again", "user", name)
 			continue
@@ -77,6 +110,21 @@ func newSnapshot(fields map[string]string, log *slog.Logger) *snapshot {
 		}
 	}
 	return s
+}
+
+// loadUser is decodeUser for a snapshot.
+func loadUser(name, record string) *user {
+	u := decodeUser(record)
+	if u == nil {
+		return nil
+	}
+
+	u.record = record
+	u.principal = security.User(name)
+	if u.Account != nil {
+		u.principal = u.principal.InGroups(u.Account.Groups)
+	}
+	return u
 }
 
 // lookup returns a user's credential, or nil and a decoy. Both cases do the same work.

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -18,8 +18,10 @@ import (
 )
 
 const (
-	// maxUsers bounds the hash, which every broker reloads after a change.
-	maxUsers = 10_000
+	// maxUsers and maxHashBytes bound the hash, which every broker reloads after a change. Only accounts and personal
+	// passwords can reach the second limit.
+	maxUsers     = 10_000
+	maxHashBytes = 48 << 20
 	// propagationDelay is a little more than the interval at which brokers poll the hash.
 	propagationDelay = 1100 * time.Millisecond
 )
@@ -30,6 +32,7 @@ var (
 	ErrTooMany       = fmt.Errorf("there may be at most %d users", maxUsers)
 	ErrLastSuperUser = errors.New("the last super user cannot be deleted: " +
 		"first create another user that korvet.broker.super-users names, or remove this one from that setting")
+	ErrHasAccount = errors.New("the user signs in through the provider, and can create personal passwords in the console")
 )
 
 // Store holds the users of a cluster. It is safe for concurrent use. Logins use only its in-memory copy.
@@ -47,7 +50,11 @@ func NewStore(client rueidis.Client, o metadata.HashOptions) *Store {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	decode := func(fields map[string]string) (*snapshot, error) { return newSnapshot(fields, o.Log), nil }
+	last := &snapshot{}
+	decode := func(fields map[string]string) (*snapshot, error) { // The hash makes one call at a time.
+		last = newSnapshot(fields, last, o.Log)
+		return last, nil
+	}
 	return &Store{hash: metadata.NewCachedHash(client, o, decode), now: o.Now, hashing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))}
 }
 
@@ -58,8 +65,21 @@ func (s *Store) ProtectSuperUsers(names []string) { s.superUsers = append(s.supe
 // Run keeps the in-memory copy current until ctx ends.
 func (s *Store) Run(ctx context.Context) { s.hash.Run(ctx) }
 
-// List reads from Redis each user's credentials, ordered by mechanism.
-func (s *Store) List(ctx context.Context) (map[string][]Parameters, error) {
+// Description is a user without its secrets.
+type Description struct {
+	Credentials []Parameters // ordered by mechanism
+	SignOn      *SignOn      // nil unless the user signs in through the provider
+}
+
+// SignOn describes a user of the provider.
+type SignOn struct {
+	// IsActive is false if the provider has refused the user, or has not confirmed it lately.
+	IsActive bool     `json:"active"`
+	Groups   []string `json:"groups"` // as of the last confirmation
+}
+
+// List reads all users from Redis.
+func (s *Store) List(ctx context.Context) (map[string]*Description, error) {
 	if err := s.hash.Refresh(ctx); err != nil {
 		return nil, err
 	}
@@ -67,12 +87,18 @@ func (s *Store) List(ctx context.Context) (map[string][]Parameters, error) {
 	if snap == nil {
 		return nil, fmt.Errorf("list users: %w", err)
 	}
-	all := make(map[string][]Parameters, len(snap.users))
+
+	all := make(map[string]*Description, len(snap.users))
 	for name, u := range snap.users {
+		d := &Description{}
 		for _, c := range u.Credentials {
-			all[name] = append(all[name], c.Parameters)
+			d.Credentials = append(d.Credentials, c.Parameters)
 		}
-		slices.SortFunc(all[name], func(a, b Parameters) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
+		slices.SortFunc(d.Credentials, func(a, b Parameters) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
+		if u.Account != nil {
+			d.SignOn = &SignOn{u.Account.isActive(s.now()), append([]string{}, u.Account.Groups...)}
+		}
+		all[name] = d
 	}
 	return all, nil
 }
@@ -87,7 +113,7 @@ func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[strin
 	err = s.hash.Update(ctx, func(fields map[string]string) (map[string]string, error) {
 		rejected = map[string]error{}
 		writes := map[string]string{}
-		count := max(0, len(fields)-1) // one field is the secret
+		count := countUsers(fields)
 		for name, changes := range byUser {
 			before := fields[userPrefix+name]
 			after, err := changeRecord(before, changes)
@@ -116,13 +142,79 @@ func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[strin
 	return rejected, err
 }
 
-// keepSuperUser returns the super users that writes delete, if none would be left. Otherwise it adds the unchanged
+func countUsers(fields map[string]string) (count int) {
+	for field := range fields {
+		if strings.HasPrefix(field, userPrefix) {
+			count++
+		}
+	}
+	return count
+}
+
+// checkRoom fails if the hash is too large for another account or personal password.
+func checkRoom(fields map[string]string) error {
+	size := 0
+	for _, record := range fields {
+		size += len(record)
+	}
+	if size > maxHashBytes {
+		return Refusal(fmt.Sprintf("the users take more than %d MiB: delete some, or let the provider send fewer groups",
+			maxHashBytes>>20))
+	}
+	return nil
+}
+
+// Refusal is a request that the store does not grant. Its text is meant for the user who has made it.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
+// changeUsers edits the records of some users in one write, and skips those that do not exist. edit is called again if
+// a record has changed meanwhile.
+func (s *Store) changeUsers(ctx context.Context, names []string, edit func(name string, u *user) error) error {
+	return s.hash.Update(ctx, func(fields map[string]string) (map[string]string, error) {
+		return editRecords(fields, names, edit)
+	})
+}
+
+// editRecords returns the fields that edit has changed.
+func editRecords(fields map[string]string, names []string, edit func(name string, u *user) error) (map[string]string, error) {
+	writes := map[string]string{}
+	for _, name := range names {
+		field := userPrefix + name
+		u := decodeUser(fields[field])
+		if u == nil {
+			continue
+		}
+		if err := edit(name, u); err != nil {
+			return nil, err
+		}
+
+		record, err := u.encode()
+		if err != nil {
+			return nil, err
+		}
+		if record != fields[field] {
+			writes[field] = record
+		}
+	}
+	return writes, nil
+}
+
+// keepSuperUser returns the super users that writes delete, if none would be left. Users of the provider do not count,
+// because they cannot log in while it is down.
+//
+// Otherwise it adds the unchanged
 // record of a remaining one to writes. An update fails if one of its fields has changed, so two concurrent deletions
 // cannot each count on the other's user.
 func (s *Store) keepSuperUser(fields, writes map[string]string) (refused []string) {
 	var deleted []string
 	var remaining, remainingRecord string
 	for _, name := range s.superUsers {
+		if u := decodeUser(fields[userPrefix+name]); u != nil && u.Account != nil {
+			continue
+		}
+
 		record, isWritten := writes[userPrefix+name]
 		if !isWritten {
 			record = fields[userPrefix+name]
@@ -153,10 +245,15 @@ func changeRecord(record string, changes []Change) (string, error) {
 		if err := c.Validate(); err != nil {
 			return "", err
 		}
+		if u.Account != nil && !c.Delete {
+			return "", ErrHasAccount
+		}
+
 		before := len(u.Credentials)
 		u.Credentials = slices.DeleteFunc(u.Credentials, func(old Credential) bool { return old.Mechanism == c.Mechanism })
 		if !c.Delete {
 			u.Credentials = slices.Insert(u.Credentials, 0, c.credential())
+			u.Passwords = nil // Whoever knew the old password may have created them.
 		} else if len(u.Credentials) == before {
 			return "", ErrNotFound
 		}
@@ -164,8 +261,7 @@ func changeRecord(record string, changes []Change) (string, error) {
 	if len(u.Credentials) == 0 {
 		return "", nil
 	}
-	encoded, err := json.Marshal(u)
-	return string(encoded), err
+	return u.encode()
 }
 
 // AwaitPropagation waits until other processes have normally seen earlier changes. A login cannot ask Redis for a new user,

@@ -67,13 +67,21 @@ func (s *Store) CheckToken(token string) (*security.Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := s.identity(claims.Subject, u.ID)
+	found := u.findKey(claims.ClientKey)
+	if found == nil {
+		return nil, revoked(tokenKey, claims)
+	}
+
+	id, err := s.identity(u, found.passwordID)
+	if err != nil {
+		return nil, err
+	}
 	id.Expires = claims.Expiry.Time()
 	id.IssueToken = s.tokenIssuer(claims.Subject, claims.ClientKey, claims.LoginTime.Time())
 	return id, nil
 }
 
-// open returns the user and the claims of a token that has not expired, and whose password is still in force.
+// open returns the user and the claims of a token that has not expired. The caller must check its client key.
 func (s *Store) open(purpose, token string) (*user, *tokenClaims, error) {
 	parsed, err := jwt.ParseEncrypted(token, []jose.KeyAlgorithm{jose.DIRECT}, []jose.ContentEncryption{jose.A256GCM})
 	if err != nil {
@@ -89,25 +97,41 @@ func (s *Store) open(purpose, token string) (*user, *tokenClaims, error) {
 	}
 	u := snap.users[claims.Subject]
 	switch {
-	case u == nil || !u.Credentials[0].Accepts(claims.ClientKey):
-		return nil, nil, &security.LoginError{User: claims.Subject, Reason: "the " + purpose + " is revoked"}
+	case u == nil:
+		return nil, nil, revoked(purpose, &claims)
 	case !s.now().Before(claims.Expiry.Time()):
 		return nil, nil, &security.LoginError{User: claims.Subject, Reason: "the " + purpose + " has expired"}
 	}
 	return u, &claims, nil
 }
 
-// Stamp returns a secret value that changes when a user is deleted or gets a new password, or "" for an unknown user.
-// During a Redis outage it uses the last known users, as open connections do. The error is security.ErrUnavailable.
-func (s *Store) Stamp(name string) (string, error) {
-	snap := s.hash.Last()
-	if snap == nil {
-		return "", fmt.Errorf("%w: the users are not loaded yet", security.ErrUnavailable)
+func revoked(purpose string, claims *tokenClaims) error {
+	return &security.LoginError{User: claims.Subject, Reason: "the " + purpose + " is revoked"}
+}
+
+// Standing is what is known of a user, for things that outlast its login.
+type Standing struct {
+	// HasAccess is false for an unknown or suspended user, and if the personal password has ended.
+	HasAccess bool
+	// ID distinguishes the user from a deleted one of the same name.
+	ID string
+	// Principal has the user's present groups.
+	Principal security.Principal
+	// Stamp is a secret value that changes when the user loses access or gets a new password.
+	Stamp string
+}
+
+// Standing describes a user who has logged in, perhaps with a personal password. During a Redis outage it uses the last
+// known users, as open connections do. The error is security.ErrUnavailable.
+func (s *Store) Standing(name, passwordID string) (Standing, error) {
+	if s.hash.Last() == nil {
+		return Standing{}, fmt.Errorf("%w: the users are not loaded yet", security.ErrUnavailable)
 	}
 
-	u := snap.users[name]
+	u := s.lastKnown(name, passwordID)
 	if u == nil {
-		return "", nil
+		return Standing{Principal: security.User(name)}, nil
 	}
-	return string(SHA256.HMAC(u.Credentials[0].StoredKey, "stamp\x00"+u.ID)), nil
+	stamp := SHA256.HMAC(u.Credentials[0].StoredKey, "stamp\x00"+u.ID)
+	return Standing{HasAccess: true, ID: u.ID, Principal: u.principal, Stamp: string(stamp)}, nil
 }

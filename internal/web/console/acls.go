@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/acladmin"
+	"github.com/korvet-io/korvet/internal/admin/useradmin"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -17,7 +18,7 @@ import (
 // aclScope is what ACLs that differ only in their operation have in common.
 type aclScope struct {
 	Permission string `json:"permission" doc:"ALLOW, the default, or DENY."`
-	Principal  string `json:"principal" doc:"User:name, or User:* for everyone. A new ACL may list several."`
+	Principal  string `json:"principal" doc:"User:name, Group:name, or User:* for everyone. A new ACL may list several."`
 	Host       string `json:"host" doc:"An IP address, a CIDR range or, by default, *. A new ACL may list several."`
 	Type       string `json:"resource_type" doc:"TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID."`
 	Pattern    string `json:"pattern_type" doc:"LITERAL, the default, or PREFIXED."`
@@ -107,20 +108,30 @@ func (n newACLs) bindings() (list []acl.Binding, warnings []string, _ error) {
 type aclList struct {
 	Enabled bool      `json:"enabled" doc:"If not, everyone may do everything."`
 	ACLs    []aclRule `json:"acls"`
-	Paging  paging    `json:"paging"`
+	// SuperUser is only set with the parameter user.
+	SuperUser bool   `json:"super_user,omitempty" doc:"The user in the query may do everything, whatever the ACLs say."`
+	Paging    paging `json:"paging"`
 }
 
 func listACLs(q *request) (_ *aclList, err error) {
 	var all []acl.Binding
 	if q.ACLs != nil {
-		all, err = acladmin.List(q.ctx, q.kafka, []acl.Filter{{
-			ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-		}})
+		all, err = q.directory().ACLs(q.ctx, acl.Everything())
 		if err != nil {
 			return nil, err
 		}
 	}
+
+	isSuperUser := false
+	if name := useradmin.NameOf(q.query.Get("user")); name != "" {
+		principal, err := useradmin.PrincipalOf(q.ctx, q.directory(), name)
+		if err != nil {
+			return nil, err
+		}
+		all = slices.DeleteFunc(all, func(b acl.Binding) bool { return !b.AppliesTo(principal) })
+		isSuperUser = q.ACLs.IsSuperUser(principal)
+	}
+
 	all = slices.DeleteFunc(all, func(b acl.Binding) bool { return !q.matches(b.Principal) && !q.matches(b.Name) })
 	page, paging, err := sortedPage(q, all, columns[acl.Binding]{
 		"name":       func(b acl.Binding) sortKey { return sortKey{float64(b.Resource), b.Name} },
@@ -129,7 +140,7 @@ func listACLs(q *request) (_ *aclList, err error) {
 		"operation":  func(b acl.Binding) sortKey { return byText(acl.OperationName(b.Operation)) },
 		"host":       func(b acl.Binding) sortKey { return byText(b.Host) },
 	})
-	return &aclList{q.ACLs != nil, rulesOf(page), paging}, err
+	return &aclList{q.ACLs != nil, rulesOf(page), isSuperUser, paging}, err
 }
 
 func createACLs(q *request, n newACLs) (changedACLs, error) {

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/admin/useradmin"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -25,7 +25,7 @@ type accessDecision struct {
 
 func accessParams() []param {
 	return []param{
-		{"user", "string", "The user's name, or its principal."},
+		{"user", "string", "The user's name, or its principal. A user of single sign-on has its present groups."},
 		{"operation", "string", "Such as READ or DESCRIBE_CONFIGS."},
 		{"resource_type", "string", "TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID."},
 		{"resource", "string", "The resource's name; the cluster needs none."},
@@ -50,7 +50,7 @@ func checkAccess(q *request) (*accessDecision, error) {
 		return nil, err
 	}
 	get := func(name string) string { return units.Trim(q.query.Get(name)) }
-	user := units.Trim(strings.TrimPrefix(get("user"), units.UserPrefix))
+	user := useradmin.NameOf(get("user"))
 	name := get("resource")
 	t, _ := kmsg.ParseACLResourceType(get("resource_type"))
 	op, _ := acl.ParseOperation(get("operation"))
@@ -70,7 +70,12 @@ func checkAccess(q *request) (*accessDecision, error) {
 	case addressErr != nil && get("host") != "":
 		return nil, invalid("host %q is not an IP address", get("host"))
 	}
-	d, err := q.ACLs.Explain(q.ctx, security.Caller{Principal: security.User(user), Address: address.Unmap()}, op, t, name)
+
+	principal, err := useradmin.PrincipalOf(q.ctx, q.directory(), user)
+	if err != nil {
+		return nil, err
+	}
+	d, err := q.ACLs.Explain(q.ctx, security.Caller{Principal: principal, Address: address.Unmap()}, op, t, name)
 	decision := &accessDecision{
 		Allowed: d.Allowed, Basis: d.Basis, Explanation: explainBasis(d.Basis),
 		Rules: rulesOf(d.Rules), OtherHosts: rulesOf(d.OtherHosts),

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,6 +57,8 @@ type Options struct {
 	Registry     bool      // the schema registry is served
 	MaxReads     int       // reads of records at a time
 	EventBytes   int64     // of memory for the requests that write events
+
+	MaxPasswordLifetime time.Duration // of personal passwords
 
 	Audit *audit.Log // gets the refusals, and the changes that reach neither Kafka's API nor the registry; may be nil
 
@@ -146,6 +149,8 @@ func (c *Console) Register(mux *http.ServeMux) {
 		mux.Handle("GET "+p.path, c.guard(c.servePage(p)))
 	}
 	mux.Handle("GET "+web.LoginPath, c.guard(c.serveLogin))
+	mux.Handle("GET "+web.SignOnPath, c.guard(c.serveSignOn(c.opt.Auth.BeginSignOn)))
+	mux.Handle("GET "+web.CallbackPath, c.guard(c.serveSignOn(c.finishSignOn)))
 	mux.HandleFunc("/", c.serveUnknown)
 	mux.Handle("GET "+web.StaticPath+"{file}", c.guard(http.FileServerFS(files).ServeHTTP))
 	mux.Handle("GET "+apiPrefix+"/openapi.yaml", c.guard(func(w http.ResponseWriter, r *http.Request) {

@@ -15,6 +15,13 @@ components:
         explanation: {type: string}
         warnings: {description: 'Names that are valid, but probably not what was meant.', items: {type: string}, type: array}
       type: object
+    Account:
+      properties:
+        groups: {items: {type: string}, type: array}
+        max_password_lifetime: {description: Milliseconds., format: int64, type: integer}
+        passwords: {description: The personal passwords that have not expired., items: {$ref: '#/components/schemas/PersonalPassword'}, type: array}
+        user: {type: string}
+      type: object
     Acknowledgement:
       properties:
         acknowledged: {type: integer}
@@ -24,6 +31,7 @@ components:
         acls: {items: {$ref: '#/components/schemas/AclRule'}, type: array}
         enabled: {description: 'If not, everyone may do everything.', type: boolean}
         paging: {$ref: '#/components/schemas/Paging'}
+        super_user: {description: 'The user in the query may do everything, whatever the ACLs say.', type: boolean}
       type: object
     AclRule:
       properties:
@@ -31,7 +39,7 @@ components:
         operation: {type: string}
         pattern_type: {description: 'LITERAL, the default, or PREFIXED.', type: string}
         permission: {description: 'ALLOW, the default, or DENY.', type: string}
-        principal: {description: 'User:name, or User:* for everyone. A new ACL may list several.', type: string}
+        principal: {description: 'User:name, Group:name, or User:* for everyone. A new ACL may list several.', type: string}
         resource: {description: 'A name, a prefix or *. The cluster needs none. A new ACL may list topics.', type: string}
         resource_type: {description: 'TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID.', type: string}
         warning: {description: Why the ACL probably matches nothing., type: string}
@@ -111,6 +119,14 @@ components:
         paging: {$ref: '#/components/schemas/Paging'}
         topic: {$ref: '#/components/schemas/TopicSummary'}
         warning: {type: string}
+      type: object
+    CreatedPassword:
+      properties:
+        created: {description: Unix milliseconds., format: int64, type: integer}
+        expires: {description: Unix milliseconds., format: int64, type: integer}
+        id: {type: string}
+        label: {type: string}
+        password: {description: It is not shown again., type: string}
       type: object
     Credentials:
       properties:
@@ -502,7 +518,7 @@ components:
         operations: {description: One ACL is created for each., items: {type: string}, type: array}
         pattern_type: {description: 'LITERAL, the default, or PREFIXED.', type: string}
         permission: {description: 'ALLOW, the default, or DENY.', type: string}
-        principal: {description: 'User:name, or User:* for everyone. A new ACL may list several.', type: string}
+        principal: {description: 'User:name, Group:name, or User:* for everyone. A new ACL may list several.', type: string}
         resource: {description: 'A name, a prefix or *. The cluster needs none. A new ACL may list topics.', type: string}
         resource_type: {description: 'TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID.', type: string}
         validate_only: {description: 'Only parse and check the request, and change nothing.', type: boolean}
@@ -527,6 +543,7 @@ components:
       type: object
     NewUser:
       properties:
+        acls: {description: keep or delete. It is required if ACLs allow something to this name already., type: string}
         password: {type: string}
         user: {type: string}
         validate_only: {description: 'Only parse and check the request, and change nothing.', type: boolean}
@@ -608,6 +625,18 @@ components:
         table: {$ref: '#/components/schemas/InspectTierUsage'}
         table_lag: {format: int64, type: integer}
         table_lag_ms: {format: int64, type: integer}
+      type: object
+    PasswordRequest:
+      properties:
+        label: {description: What the password is for., type: string}
+        lifetime: {description: Such as 12h or 30d. By default the longest that is allowed., type: string}
+      type: object
+    PersonalPassword:
+      properties:
+        created: {description: Unix milliseconds., format: int64, type: integer}
+        expires: {description: Unix milliseconds., format: int64, type: integer}
+        id: {type: string}
+        label: {type: string}
       type: object
     PreviewRequest:
       properties:
@@ -1051,12 +1080,18 @@ components:
       properties:
         credentials: {items: {$ref: '#/components/schemas/UseradminCredential'}, type: array}
         name: {type: string}
+        single_sign_on: {$ref: '#/components/schemas/UsersSignOn'}
         super_user: {type: boolean}
       type: object
     UseradminCredential:
       properties:
         iterations: {type: integer}
         mechanism: {type: string}
+      type: object
+    UsersSignOn:
+      properties:
+        active: {type: boolean}
+        groups: {items: {type: string}, type: array}
       type: object
     ViewList:
       properties:
@@ -1145,6 +1180,35 @@ info:
   version: "1"
 openapi: 3.0.3
 paths:
+  /account:
+    get:
+      operationId: getAccount
+      parameters: []
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/Account'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The caller's name, groups and personal passwords
+  /account/passwords:
+    post:
+      operationId: createPassword
+      parameters: []
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/PasswordRequest'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/CreatedPassword'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Create a personal password; needs a session
+  /account/passwords/{id}:
+    delete:
+      operationId: revokePassword
+      parameters:
+        - {in: path, name: id, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/PersonalPassword'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Revoke a personal password; needs a session
   /acls:
     delete:
       operationId: deleteACL
@@ -1167,6 +1231,7 @@ paths:
         - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
         - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
         - {description: 'The column to sort by, after `-` for descending order: name (the resource), principal, permission, operation or host.', in: query, name: sort, schema: {type: string}}
+        - {description: 'Only the ACLs that apply to this user: its own, its groups'' and those of User:*.', in: query, name: user, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/AclList'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
@@ -1204,7 +1269,7 @@ paths:
     get:
       operationId: checkAccess
       parameters:
-        - {description: 'The user''s name, or its principal.', in: query, name: user, schema: {type: string}}
+        - {description: 'The user''s name, or its principal. A user of single sign-on has its present groups.', in: query, name: user, schema: {type: string}}
         - {description: Such as READ or DESCRIBE_CONFIGS., in: query, name: operation, schema: {type: string}}
         - {description: 'TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID.', in: query, name: resource_type, schema: {type: string}}
         - {description: The resource's name; the cluster needs none., in: query, name: resource, schema: {type: string}}
@@ -1854,10 +1919,11 @@ paths:
       parameters:
         - {in: path, name: user, required: true, schema: {type: string}}
         - {description: 'The user''s name if the path has `-`, for names such as `..`.', in: query, name: name, schema: {type: string}}
+        - {description: 'keep or delete those that allow it something. They stay by default, but a user of the provider needs a choice.', in: query, name: acls, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ChangedUser'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
-      summary: Delete a user; its ACLs and quotas stay
+      summary: Delete a user; its quotas stay
     put:
       operationId: setPassword
       parameters:

@@ -44,6 +44,7 @@ func pages() []page {
 		{"/brokers/{broker}", "broker", "Brokers", returning(getBroker)},
 		{"/transactions", "transactions", "Transactions", returning(listTransactions)},
 		{"/users", "users", "Security", returning(listUsers)},
+		{"/account", "account", "Your account", returning(accountPage)},
 		{"/acls", "acls", "Security", returning(listACLs)},
 		{"/acls/check", "access", "Security", returning(accessPage)},
 		{"/quotas", "quotas", "Security", returning(listQuotas)},

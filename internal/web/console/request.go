@@ -42,6 +42,8 @@ const (
 	maxPageSize     = 500
 )
 
+var errStarting = errors.New("the broker is starting, or waiting for Redis: /readyz has the reason")
+
 // request is one run of an operation.
 type request struct {
 	*Cluster
@@ -71,7 +73,7 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 		return op.run(q)
 	}
 	if q.Cluster == nil {
-		return nil, errors.New("the broker is starting, or waiting for Redis: /readyz has the reason")
+		return nil, errStarting
 	}
 	defer context.AfterFunc(q.Running, cancel)()
 	q.changes = op.media == "" && r.Method != http.MethodGet

@@ -1,5 +1,7 @@
 package console
 
+import "slices"
+
 // adminRoutes are those for brokers, losses, transactions, users, ACLs and quotas. list has the parameters of a list.
 func adminRoutes(list []param) []route {
 	user := []param{{"name", "string", "The user's name if the path has `-`, for names such as `..`."}}
@@ -15,9 +17,14 @@ func adminRoutes(list []param) []route {
 		{"GET", "/users", "listUsers", "List users", returning(listUsers), sortable(list, "name")},
 		{"POST", "/users", "createUser", "Create a user for both SCRAM mechanisms", accepting(createUser), nil},
 		{"PUT", "/users/{user}", "setPassword", "Replace a user's password", accepting(setPassword), user},
-		{"DELETE", "/users/{user}", "deleteUser", "Delete a user; its ACLs and quotas stay", returning(deleteUser), user},
+		{"DELETE", "/users/{user}", "deleteUser", "Delete a user; its quotas stay", returning(deleteUser), slices.Concat(user, []param{
+			{"acls", "string", "keep or delete those that allow it something. They stay by default, but a user of the provider needs a choice."}})},
+		{"GET", "/account", "getAccount", "The caller's name, groups and personal passwords", returning(getAccount), nil},
+		{"POST", "/account/passwords", "createPassword", "Create a personal password; needs a session", accepting(createPassword), nil},
+		{"DELETE", "/account/passwords/{id}", "revokePassword", "Revoke a personal password; needs a session", returning(revokePassword), nil},
 		{"GET", "/acls", "listACLs", "List ACLs; `q` matches principals and resources", returning(listACLs),
-			sortable(list, "name (the resource), principal, permission, operation or host")},
+			append(sortable(list, "name (the resource), principal, permission, operation or host"),
+				param{"user", "string", "Only the ACLs that apply to this user: its own, its groups' and those of User:*."})},
 		{"POST", "/acls", "createACLs", "Create ACLs", accepting(createACLs), nil},
 		{"PUT", "/acls", "replaceACL", "Create ACLs, then delete the one in the query", accepting(replaceACL), aclParams()},
 		{"DELETE", "/acls", "deleteACL", "Delete an ACL", returning(deleteACL), aclParams()},

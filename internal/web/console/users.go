@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/admin/useradmin"
-	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/users"
 )
 
@@ -32,7 +31,7 @@ func listUsers(q *request) (*userList, error) {
 		columns[useradmin.User]{"name": func(u useradmin.User) sortKey { return byText(u.Name) }})
 	list := &userList{[]userSummary{}, q.opt.Auth != nil, paging}
 	for _, u := range page {
-		list.Users = append(list.Users, userSummary{u, q.ACLs.IsSuperUser(security.User(u.Name))})
+		list.Users = append(list.Users, userSummary{u, q.ACLs.IsSuperUser(u.Principal())})
 	}
 	return list, err
 }
@@ -44,6 +43,7 @@ type changedUser struct {
 
 type newUser struct {
 	credentials
+	ACLs string `json:"acls" doc:"keep or delete. It is required if ACLs allow something to this name already."`
 	trial
 }
 
@@ -51,14 +51,10 @@ type newPassword struct {
 	Password string `json:"password"`
 }
 
-// verifiers derives a credential for each SCRAM mechanism, as `korvet users` does by default.
-func verifiers(name, password string) (changes []users.Change, _ error) {
-	for _, m := range []users.Mechanism{users.SHA256, users.SHA512} {
-		change, err := users.SetPassword(name, password, users.Parameters{Mechanism: m, Iterations: users.MinIterations})
-		if err != nil {
-			return nil, invalid("%v", err)
-		}
-		changes = append(changes, change)
+func verifiers(name, password string) ([]users.Change, error) {
+	changes, err := users.SetDefaultPassword(name, password)
+	if err != nil {
+		return nil, invalid("%v", err)
 	}
 	return changes, nil
 }
@@ -66,8 +62,18 @@ func verifiers(name, password string) (changes []users.Change, _ error) {
 func createUser(q *request, c newUser) (changedUser, error) {
 	name, warnings := useradmin.ParseName(c.User)
 	changes, err := verifiers(name, c.Password)
-	if err == nil && !c.ValidateOnly {
-		err = useradmin.Create(q.ctx, q.directory(), name, changes)
+	if err != nil {
+		return changedUser{}, err
+	}
+	choice, err := useradmin.ParseChoice(c.ACLs)
+	if err != nil {
+		return changedUser{}, invalid("acls %v", err)
+	}
+
+	if c.ValidateOnly {
+		err = useradmin.CheckCreation(q.ctx, q.directory(), name, choice)
+	} else {
+		err = useradmin.Create(q.ctx, q.directory(), name, changes, choice)
 	}
 	created, err := userResult(name, err)
 	created.Warnings = warnings
@@ -85,11 +91,18 @@ func setPassword(q *request, p newPassword) (changedUser, error) {
 
 func deleteUser(q *request) (changedUser, error) {
 	name := nameInPath(q.http, "user")
-	return userResult(name, useradmin.Replace(q.ctx, q.directory(), name, nil))
+	choice, err := useradmin.ParseChoice(q.query.Get("acls"))
+	if err != nil {
+		return changedUser{}, invalid("acls %v", err)
+	}
+	return userResult(name, useradmin.Delete(q.ctx, q.directory(), name, choice))
 }
 
 func userResult(name string, err error) (changedUser, error) {
+	_, needsChoice := errors.AsType[*useradmin.GrantsError](err)
 	switch {
+	case needsChoice:
+		err = failure(http.StatusConflict, "%v: choose whether to keep or delete these ACLs", err)
 	case errors.Is(err, useradmin.ErrExists):
 		err = failure(http.StatusConflict, "user %q already exists", name)
 	case errors.Is(err, useradmin.ErrUnknown):

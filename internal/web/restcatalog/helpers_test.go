@@ -84,7 +84,9 @@ func newFixture(t testing.TB, s Settings, topics ...string) *fixture {
 	w.catalog = catalog
 	served := http.StripPrefix("/remote", catalog.Remote(tablefiles.New(tablefiles.Settings{
 		Tier: tier, Now: time.Now, Admit: func(*http.Request) error { return nil },
-		Login: func(security.Principal) (tablefiles.Login, error) { return tablefiles.Login{}, nil },
+		Login: func(c security.Caller) (tablefiles.Login, error) {
+			return tablefiles.Login{Principal: c.Principal}, nil
+		},
 	})))
 	server := httptest.NewServer(http.HandlerFunc(func(response http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/remote/") {

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -45,6 +46,8 @@ type Login struct {
 	Stamp string
 	// Lifetime is how long new credentials last.
 	Lifetime time.Duration
+	// Principal is the user with the groups that the broker knows it to be in now.
+	Principal security.Principal
 }
 
 // grant is the content of an access key id. Its secret key is a MAC of that id, so brokers store nothing about it.
@@ -53,6 +56,10 @@ type grant struct {
 	Topic   uuid.UUID `json:"t"`
 	Folder  string    `json:"f"`
 	Expires int64     `json:"e"` // in Unix seconds
+	// Password is the id of the personal password with which the user has logged in, if any.
+	Password string `json:"p,omitempty"`
+	// Groups are those of a provider's token. They are nil, not empty, if Login.Principal has the user's groups.
+	Groups []string `json:"g,omitzero"`
 }
 
 func secretKey(key []byte, keyID string, login Login) string {
@@ -70,8 +77,8 @@ func (s *Server) Vend(r *http.Request, table metadata.Table) (map[string]string,
 		}
 	}
 
-	principal := security.CallerFrom(r.Context()).Principal
-	login, err := s.settings.Login(principal)
+	caller := security.CallerFrom(r.Context())
+	login, err := s.settings.Login(caller)
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +88,14 @@ func (s *Server) Vend(r *http.Request, table metadata.Table) (map[string]string,
 	}
 	key = s.completeKey(r.Context(), s.settings.Tier(), key)
 
-	encoded, err := json.Marshal(grant{
-		User: principal.Name(), Topic: table.TopicID, Folder: path.Base(table.Location),
+	g := grant{
+		User: caller.Principal.Name(), Password: caller.PasswordID, Topic: table.TopicID, Folder: path.Base(table.Location),
 		Expires: s.settings.Now().Add(login.Lifetime).Unix(),
-	})
+	}
+	if caller.Principal != login.Principal {
+		g.Groups = slices.AppendSeq([]string{}, caller.Principal.Groups())
+	}
+	encoded, err := json.Marshal(g)
 	if err != nil {
 		return nil, fmt.Errorf("encode credentials: %w", err)
 	}
@@ -101,51 +112,55 @@ func (s *Server) Vend(r *http.Request, table metadata.Table) (map[string]string,
 	}, nil
 }
 
-// authenticate returns the grant whose credentials have signed a request.
-func (s *Server) authenticate(r *http.Request) (g grant, _ error) {
+// authenticate returns the grant whose credentials have signed a request, and whose rights apply.
+func (s *Server) authenticate(r *http.Request) (g grant, who security.Principal, _ error) {
 	hasCertificate := r.TLS != nil && len(r.TLS.VerifiedChains) > 0
 	if s.settings.RequireCertificate && !hasCertificate && !endpoint.IsQuery(r.Context()) {
-		return g, denied("a client certificate is required")
+		return g, who, denied("a client certificate is required")
 	}
 	signed, ok := parseSignature(r.Header)
 	if !ok {
-		return g, errUnsigned
+		return g, who, errUnsigned
 	}
 	encoded, err := base64.RawURLEncoding.DecodeString(signed.keyID)
 	if err != nil || json.Unmarshal(encoded, &g) != nil {
-		return g, errUnsigned
+		return g, who, errUnsigned
 	}
 
 	tier := s.settings.Tier()
 	if tier == nil {
-		return g, errStarting
+		return g, who, errStarting
 	}
 	key, err := s.key.load(r.Context(), tier)
 	if errors.Is(err, objstore.ErrNotFound) {
-		return g, errBadSignature
+		return g, who, errBadSignature
 	} else if err != nil {
-		return g, err
+		return g, who, err
 	}
 	key = s.completeKey(r.Context(), tier, key)
 
-	login, err := s.settings.Login(security.User(g.User))
+	login, err := s.settings.Login(security.Caller{Principal: security.User(g.User), PasswordID: g.Password})
 	if err != nil {
-		return g, err
+		return g, who, err
 	}
 
 	switch now := s.settings.Now(); {
 	case !signed.matches(r, secretKey(key, signed.keyID, login)):
-		return g, errBadSignature
+		return g, who, errBadSignature
 	case now.Unix() >= g.Expires:
-		return g, problem{
+		return g, who, problem{
 			http.StatusBadRequest, "ExpiredToken",
 			"the credentials have expired: load the table again, or raise korvet.http.token-lifetime for longer queries",
 		}
 	case now.Sub(signed.at).Abs() > maxSkew:
-		return g, problem{
+		return g, who, problem{
 			http.StatusForbidden, "RequestTimeTooSkewed",
 			"the clocks of the client and the broker differ by more than " + maxSkew.String(),
 		}
 	}
-	return g, nil
+
+	if g.Groups != nil {
+		return g, security.User(g.User).InGroups(g.Groups), nil
+	}
+	return g, login.Principal, nil
 }

@@ -75,10 +75,12 @@ func (f *fixture) restart(memoryBytes int64) {
 		Tier:       func() *remote.Tier { return f.tier },
 		Revalidate: func(context.Context) {},
 		Access:     func(context.Context) (acl.Access, error) { return acl.Access{}, nil },
-		Login:      func(security.Principal) (Login, error) { return Login{Stamp: f.stamp, Lifetime: time.Hour}, nil },
-		Admit:      func(*http.Request) error { return nil },
-		Observe:    func(string, string, time.Duration) {},
-		Now:        func() time.Time { return f.now },
+		Login: func(c security.Caller) (Login, error) {
+			return Login{Stamp: f.stamp, Lifetime: time.Hour, Principal: security.User(c.Principal.Name())}, nil
+		},
+		Admit:   func(*http.Request) error { return nil },
+		Observe: func(string, string, time.Duration) {},
+		Now:     func() time.Time { return f.now },
 		ShareSecret: func(_ context.Context, proposed string) (string, error) {
 			f.secret = cmp.Or(f.secret, proposed)
 			return f.secret, nil

@@ -36,8 +36,8 @@ type Settings struct {
 	Revalidate func(context.Context)
 	// Access returns the rights of the caller in a context.
 	Access func(context.Context) (acl.Access, error)
-	// Login returns the present state of a principal's login, from memory.
-	Login func(security.Principal) (Login, error)
+	// Login returns the present state of a caller's login, from memory.
+	Login func(security.Caller) (Login, error)
 	// Admit returns why the caller of a catalog request gets no credentials whatever its ACLs are, or nil.
 	Admit func(*http.Request) error
 	// ShareSecret returns a secret that all brokers have, and that is not in the store. The first proposal becomes it.
@@ -129,7 +129,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request) error {
 
 // authorize returns the table that a request's credentials open, and the name of the requested file in its folder.
 func (s *Server) authorize(r *http.Request) (table metadata.Table, name string, err error) {
-	g, err := s.authenticate(r)
+	g, principal, err := s.authenticate(r)
 	if err != nil {
 		s.auditRefusal(r, security.Principal{}, err)
 		return table, "", err
@@ -137,7 +137,7 @@ func (s *Server) authorize(r *http.Request) (table metadata.Table, name string, 
 	name, inside := strings.CutPrefix(r.URL.Path, endpoint.Files+g.Folder+"/")
 	if !inside {
 		err = denied("these credentials only read the files of the table that they came with")
-		s.auditRefusal(r, security.User(g.User), err)
+		s.auditRefusal(r, principal, err)
 		return table, "", err
 	}
 	table, found := s.find(r.Context(), g.Topic, g.Folder)
@@ -147,7 +147,7 @@ func (s *Server) authorize(r *http.Request) (table metadata.Table, name string, 
 
 	// The ACLs are applied to every request, so that removing one also stops a running query.
 	caller := security.CallerFrom(r.Context())
-	caller.Principal = security.User(g.User)
+	caller.Principal = principal
 	access, err := s.settings.Access(security.WithCaller(r.Context(), caller))
 	if err != nil {
 		return table, "", err

@@ -1,6 +1,7 @@
-import { call, explain, goTo, parse, sleep, urlOf } from "./api.js";
+import { call, explain, goTo, parse, sleep } from "./api.js";
 import { confirmSettings } from "./confirm.js";
 import { count, element, fieldsOf, find, openDialog, optionalNumber, pairs } from "./dom.js";
+import { logIn } from "./login.js";
 import { recordForms } from "./produce.js";
 import { schemaActions } from "./schemas.js";
 import { securityActions } from "./security.js";
@@ -24,14 +25,7 @@ const actions = {
   ...securityActions,
   ...schemaActions,
   ...viewActions,
-  async logIn(path, { user, password }) {
-    await call("POST", path, { user, password });
-    const next = new URLSearchParams(location.search).get("next") ?? "/";
-    // A browser keeps the fragment, which may hold a shared query, when it is redirected to the login page.
-    const target = URL.parse(urlOf(next) + location.hash)?.href;
-    const isInConsole = target?.startsWith(urlOf("/")) && !next.startsWith("//");
-    location.replace(target && isInConsole ? target : urlOf("/"));
-  },
+  logIn,
   async createTopic(path, { topic, partitions, layout, table, configs }) {
     const settings = pairs(configs);
     if (layout) settings.push(["storage.layout", layout]);

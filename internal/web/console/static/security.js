@@ -1,12 +1,17 @@
-// The forms for users, ACLs and quotas.
+// The forms for users, personal passwords, ACLs and quotas.
 import { call } from "./api.js";
 import { confirmWarnings } from "./confirm.js";
+import { find } from "./dom.js";
 
 /** @param {Record<string, string>} fields */
 function newPassword({ password, repeated }) {
   if (password !== repeated) throw new Error("The passwords do not match.");
   return password;
 }
+
+/** @param {string} typed a user's name, or a principal */
+const principalOf = (typed) =>
+  /^group\s*:/i.test(typed) ? typed.replace(/^group\s*:/i, "Group:") : typed.replace(/^(user\s*:)?/i, "User:");
 
 /** The checked operations, without those that are hidden because they do not apply to the resource type. */
 const checkedOperations = () =>
@@ -43,12 +48,21 @@ async function checkAndChange(method, path, body) {
 /** @type {Record<string, (path: string, fields: Record<string, string>) => Promise<unknown>>} */
 export const securityActions = {
   remove: (_, { target }) => change("DELETE", target),
-  createUser: (path, fields) => checkAndChange("POST", path, { user: fields.user, password: newPassword(fields) }),
+  createUser: (path, fields) => checkAndChange("POST", path, { user: fields.user, password: newPassword(fields), acls: fields.acls }),
+  deleteUser: (_, { target, acls }) => change("DELETE", `${target}${target.includes("?") ? "&" : "?"}acls=${acls}`),
+  async createPassword(path, { label, lifetime }) {
+    const { password } = await (await call("POST", path, { label, lifetime })).json();
+    find("#create", HTMLDialogElement).close();
+    find("#secret", HTMLElement).textContent = password;
+    const dialog = find("#created", HTMLDialogElement);
+    dialog.addEventListener("close", () => location.reload());
+    dialog.showModal();
+  },
   setPassword: (_, fields) => change("PUT", fields.target, { password: newPassword(fields) }),
   saveACL: (path, { target, permission, principal, host, type, pattern, resource }) =>
     checkAndChange(target ? "PUT" : "POST", target || path, {
       permission,
-      principal: principal.trim().replace(/^(user\s*:)?/i, "User:"),
+      principal: principalOf(principal.trim()),
       host,
       resource_type: type,
       pattern_type: type === "CLUSTER" ? "LITERAL" : pattern,

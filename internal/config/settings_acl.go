@@ -19,7 +19,7 @@ const superUsersName = "korvet.broker.super-users"
 func aclSettings() []setting {
 	return []setting{
 		{name: "korvet.broker.acl.enabled", def: "false", field: func(c *Config) any { return &c.ACL.Enabled },
-			doc: "Enforces [ACLs](acls.md) on the Kafka and HTTP ports. Set it on every broker and worker."},
+			doc: "Enforces [ACLs](acls.md) on all ports. Set it on every broker and worker."},
 		{name: superUsersName, field: func(c *Config) any { return &c.ACL.SuperUsers },
 			canonical: func(list string) string { return strings.Join(units.SplitPrincipals(list), ";") },
 			doc: "Principals that ACLs do not apply to, separated by semicolons: " +

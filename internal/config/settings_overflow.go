@@ -26,7 +26,7 @@ func childSettings() []setting {
 		{name: "korvet.redis.child", def: "false", field: func(c *Config) any { return &c.Redis.Child },
 			doc: "Starts the child Redis even if the Redis on localhost:6379 holds an installation. It listens on " +
 				"`korvet.redis.port` if that is set, and otherwise on a free port. " +
-				"A variable or flag that names a Redis overrides it in a file."},
+				"If a file sets this, and a variable or flag gives the address of a Redis, korvet uses that Redis."},
 		{name: "korvet.redis.allow-volatile", def: "false", field: func(c *Config) any { return &c.Redis.AllowVolatile },
 			doc: "Lets a broker start on a Redis with [neither an append-only file nor a " +
 				"replica](redis-servers.md#persistence), whose crash loses acknowledged records."},

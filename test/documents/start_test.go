@@ -3,9 +3,12 @@ package documents
 import (
 	"encoding/json"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/korvet-io/korvet/test/harness"
 )
 
 const gettingStarted = "../../docs/getting-started.md"
@@ -34,6 +37,16 @@ func TestGettingStarted(t *testing.T) {
 	}
 	query := "curl -fs localhost:8080/api/v1/sql --json '" + string(request) + "'"
 	checkOutputs(t, run, []typed{{query, `["2026-03-14","Rome","4172"]`}})
+
+	script := regexp.MustCompile("(?s)```python\n(.*?)```\n\n```text\n(.*?)```").FindStringSubmatch(page)
+	if script == nil {
+		t.Fatal("the page has no script with its output")
+	}
+	python := filepath.Join(harness.Clients(t), "python", "bin", "python")
+	checkOutputs(t, run, []typed{
+		{python + " - <<'END'\n" + script[1] + "END", script[2]},
+		{"korvet sql --csv 'SELECT city FROM orders WHERE id = 2801'", "Oslo"},
+	})
 }
 
 // chartQuery returns the query of the page's link to the console, which must be the one that the page shows.

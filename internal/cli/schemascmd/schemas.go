@@ -3,6 +3,7 @@ package schemascmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -176,7 +177,10 @@ unless --permanent is set.`,
 		}
 
 		f.connection.AnnounceAt(e, "registry", f.registry.Opened.String())
-		deleted, err := r.DeleteVersions(ctx, subject, numbers, *permanent)
+		deleted, err := r.Delete(ctx, subject, schemas.Deletion{All: len(numbers) == 0, Versions: numbers, Permanent: *permanent})
+		if schemas.IsSoftDeleted(err) {
+			err = errors.New("already deleted; --permanent also stops serving it by id")
+		}
 		if err != nil {
 			return fmt.Errorf("delete from subject %s: %w", subject, err)
 		}
@@ -190,11 +194,8 @@ unless --permanent is set.`,
 	})
 }
 
-// versionsToDelete reads the values of --version. Without any it returns 0, which stands for the whole subject.
+// versionsToDelete reads the values of --version.
 func versionsToDelete(texts []string) (numbers []int, _ error) {
-	if len(texts) == 0 {
-		return []int{0}, nil
-	}
 	for _, text := range texts {
 		number, err := cmdline.ParseSchemaVersion("--version", text)
 		if err != nil {

@@ -72,7 +72,7 @@ func (c *Copier) retire(ctx context.Context, name string, number int) error {
 
 // remove frees a version's number.
 func (c *Copier) remove(ctx context.Context, name string, number int) error {
-	_, err := schemas.Registry{Client: c.To}.Delete(ctx, name, number, true)
+	_, err := schemas.Registry{Client: c.To}.Delete(ctx, name, schemas.Deletion{Versions: []int{number}, Permanent: true})
 	if err != nil && status(err) != http.StatusNotFound {
 		return fmt.Errorf("replace version %d at the target: %w", number, err)
 	}

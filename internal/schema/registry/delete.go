@@ -18,19 +18,14 @@ func (r *Registry) DeleteSubject(
 	if err := Authorize(access, Delete, subject); err != nil {
 		return nil, err
 	}
-	err = r.update(ctx, access, func(v *View, e *edit) error {
-		deleted = v.state.Versions(subject)
-		switch {
-		case len(deleted) == 0:
-			return subjectNotFound(subject)
-		case permanent && v.isLive(subject):
+	err = r.update(ctx, access, func(v *View, e *edit) (err error) {
+		if permanent && v.isLive(subject) {
 			return Errorf(SubjectNotDeleted, "Subject '%s' must be deleted softly before it is deleted permanently.",
 				subject)
-		case !permanent && !v.isLive(subject):
-			return Errorf(SubjectDeleted, "Subject '%s' was soft deleted. Set permanent=true to delete it permanently.",
-				subject)
-		case !permanent:
-			deleted = Live.apply(deleted)
+		}
+		deleted, err = v.allToDelete(subject, permanent)
+		if err != nil {
+			return err
 		}
 		return v.planDelete(ctx, e, deleted, permanent)
 	})
@@ -62,8 +57,7 @@ func (r *Registry) DeleteVersion(
 			return Errorf(VersionNotDeleted, "Version %d of subject '%s' must be deleted softly before it is deleted "+
 				"permanently.", deleted.Number, subject)
 		case !permanent && deleted.Deleted:
-			return Errorf(VersionDeleted, "Version %d of subject '%s' was soft deleted. Set permanent=true to delete "+
-				"it permanently.", deleted.Number, subject)
+			return versionDeleted(deleted)
 		}
 		return v.planDelete(ctx, e, []schemastore.Version{deleted}, permanent)
 	})
@@ -107,7 +101,7 @@ func (v *View) planDelete(ctx context.Context, e *edit, versions []schemastore.V
 			e.PutEntry(entry)
 		}
 	}
-	if !permanent && !someStay(Live.apply(v.state.Versions(subject))) {
+	if v.isLive(subject) && !someStay(Live.apply(v.state.Versions(subject))) {
 		e.PutConfig(subject, schemastore.Config{})
 		e.PutMode(subject, "")
 	}

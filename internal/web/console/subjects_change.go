@@ -131,18 +131,18 @@ type deletedSchemas struct {
 	Permanent bool    `json:"permanent"`
 }
 
-// deleteSchemas includes the soft delete that the registry requires before a permanent one.
 func deleteSchemas(q *request) (d deletedSchemas, err error) {
 	d.Subject, err = q.changedSubject()
 	if err != nil {
 		return d, err
 	}
-	var number int64
-	if q.query.Has("version") { // an empty one must not select all
-		number, err = parseInteger("version", q.query.Get("version"), 1, math.MaxInt32)
+	deletion := registry.Deletion{Subject: d.Subject, Whole: !q.query.Has("version")} // An empty one must not select all.
+	for _, text := range q.query["version"] {
+		number, err := parseInteger("version", text, 1, math.MaxInt32)
 		if err != nil {
 			return d, err
 		}
+		deletion.Versions = append(deletion.Versions, int32(number))
 	}
 	if q.query.Has("permanent") {
 		d.Permanent, err = strconv.ParseBool(q.query.Get("permanent"))
@@ -150,18 +150,9 @@ func deleteSchemas(q *request) (d deletedSchemas, err error) {
 			return d, invalid("permanent must be true or false")
 		}
 	}
-	remove := func(permanent bool) ([]schemastore.Version, error) {
-		if number == 0 {
-			return q.Registry.DeleteSubject(q.ctx, q.access, d.Subject, permanent)
-		}
-		version, err := q.Registry.DeleteVersion(q.ctx, q.access, d.Subject, int32(number), permanent)
-		return []schemastore.Version{version}, err
-	}
-	versions, err := remove(false)
-	deletedSoftly := err == nil || hasCode(err, registry.SubjectDeleted) || hasCode(err, registry.VersionDeleted)
-	if d.Permanent && deletedSoftly {
-		versions, err = remove(true)
-	}
+	deletion.Permanent = d.Permanent
+
+	versions, err := q.Registry.Delete(q.ctx, q.access, deletion)
 	for _, v := range versions {
 		d.Versions = append(d.Versions, v.Number)
 	}

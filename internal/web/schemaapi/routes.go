@@ -28,6 +28,7 @@ func routes(opt Options) []route {
 	return []route{
 		{"subjects", methods{"GET": reading(listSubjects)}},
 		{"subjects/{subject}", methods{"POST": reading(lookUp), "DELETE": deleteSubject}},
+		{"subjects/{subject}/delete", methods{"POST": deleteAtOnce}},
 		{"subjects/{subject}/metadata", methods{"GET": reading(getByMetadata)}},
 		{"subjects/{subject}/versions", methods{"GET": reading(listVersions), "POST": register}},
 		{"subjects/{subject}/versions/{version}", methods{"GET": reading(getVersion), "DELETE": deleteVersion}},

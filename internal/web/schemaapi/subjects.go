@@ -102,6 +102,24 @@ func deleteSubject(ctx context.Context, q *request) (any, error) {
 	return numbers(versions), err
 }
 
+// deleteAtOnce is korvet's own. It deletes all that the body selects, or nothing.
+func deleteAtOnce(ctx context.Context, q *request) (any, error) {
+	var body struct {
+		All, Permanent bool
+		Versions       []int32
+	}
+	if err := q.decode(&body); err != nil {
+		return nil, err
+	}
+	if body.All == (len(body.Versions) > 0) {
+		return nil, registry.Errorf(registry.InvalidVersion, "Send either a list of 'versions' or 'all': true.")
+	}
+
+	deletion := registry.Deletion{Subject: q.subject, Whole: body.All, Versions: body.Versions, Permanent: body.Permanent}
+	versions, err := q.registry.Delete(ctx, q.access, deletion)
+	return numbers(versions), err
+}
+
 func deleteVersion(ctx context.Context, q *request) (any, error) {
 	version, err := q.registry.DeleteVersion(ctx, q.access, q.subject, q.version, q.flag("permanent"))
 	return version.Number, err

@@ -277,7 +277,7 @@ func TestHostsAreThoseThatACertificateAndAFolderCanHave(t *testing.T) {
 
 func TestRetentionsAreWrittenAsTheyWereMeant(t *testing.T) {
 	for text, want := range map[string]string{
-		"365d": "365d", " Forever ": "-1", "-1": "-1", "36 hours": "36h", "1h30m": "1h30m0s", "6m": "", "30": "", "0": "", "1y": "",
+		"365d": "365d", " Forever ": "-1", "-1": "-1", "36 hours": "36h", "1h30m": "1h30m0s", "6m": "", "30": "", "0": "", "1y": "365d",
 	} {
 		r, err := ParseRetention(text)
 		if (err != nil) != (want == "") || (err == nil && r.Setting() != want) {

@@ -4,8 +4,6 @@ import (
 	"bytes"
 
 	"github.com/expr-lang/expr/ast"
-
-	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 func (c *compiler) function(name string, args []ast.Node) node {
@@ -40,28 +38,6 @@ func (c *compiler) convert(arg ast.Node, to func([]byte) []byte) node {
 	return func(e *evaluation) value {
 		if v := operand(e); v.hasText() && e.allocate(growth*len(v.text)) {
 			return value{kindText, to(v.text)}
-		}
-		return value{}
-	}
-}
-
-// date yields Unix milliseconds, or null for a field that is not a time.
-func (c *compiler) date(arg ast.Node) node {
-	const maxTimeLength, steps = 64, 2048
-	now := c.now
-	if literal, ok := arg.(*ast.StringNode); ok {
-		ms, err := units.ParseTime(literal.Value, now)
-		if err != nil {
-			return c.fail("%q %w", literal.Value, err)
-		}
-		return constant(integer(ms))
-	}
-	operand := c.compile(arg)
-	return func(e *evaluation) value {
-		if v := operand(e); len(v.text) <= maxTimeLength && e.spend(steps) {
-			if ms, err := units.ParseTime(string(v.text), now); err == nil {
-				return integer(ms)
-			}
 		}
 		return value{}
 	}

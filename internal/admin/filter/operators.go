@@ -29,13 +29,13 @@ func (c *compiler) binary(t *ast.BinaryNode) node {
 	if isNot(t.Left) && !operator.IsBoolean(t.Operator) {
 		return c.fail("a negation applies only to the next operand: write !(a %s b)", t.Operator)
 	}
-	left := probed(c.operand(t.Left, t.Right), t.Operator, t.Right)
+	left := probed(c.operand(t.Left, t.Operator, t.Right), t.Operator, t.Right)
 	if list, ok := t.Right.(*ast.ArrayNode); ok && t.Operator == "in" {
 		return c.inList(left, list)
 	} else if t.Operator == "matches" {
 		return c.matches(left, t.Right)
 	}
-	right := probed(c.operand(t.Right, t.Left), t.Operator, t.Left)
+	right := probed(c.operand(t.Right, t.Operator, t.Left), t.Operator, t.Left)
 	switch t.Operator {
 	case "&&", "and":
 		return func(e *evaluation) value { return boolean(left(e).isTrue() && right(e).isTrue()) }
@@ -61,15 +61,6 @@ func (c *compiler) binary(t *ast.BinaryNode) node {
 		a, b := left(e), right(e)
 		return boolean(e.spend(len(a.text)+len(b.text)) && test(a, b))
 	}
-}
-
-// operand reads text as a time if the other operand is the timestamp.
-func (c *compiler) operand(tree, other ast.Node) node {
-	_, isText := tree.(*ast.StringNode)
-	if name, ok := other.(*ast.IdentifierNode); ok && name.Value == "timestamp" && isText {
-		return c.date(tree)
-	}
-	return c.compile(tree)
 }
 
 // comparison returns nil for an unknown operator.

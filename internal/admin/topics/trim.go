@@ -44,6 +44,7 @@ type TrimOptions struct {
 type TrimResult struct {
 	Topic      string             `json:"topic"`
 	DryRun     bool               `json:"dry_run"`
+	Time       *int64             `json:"time,omitempty" doc:"Of a trim by time, in Unix milliseconds."`
 	Partitions []TrimmedPartition `json:"partitions"`
 	Warning    string             `json:"warning,omitempty"`
 
@@ -92,6 +93,9 @@ func Trim(ctx context.Context, client *kgo.Client, o TrimOptions) (*TrimResult, 
 		return nil, err
 	}
 	result := &TrimResult{Topic: o.Topic, DryRun: o.DryRun, Partitions: plan}
+	if o.Rule == ByTime {
+		result.Time = &o.Before
+	}
 	if o.Rule == ByCount && o.Keep > 0 {
 		result.Warning, err = keepRecords(ctx, client, o, plan)
 		if err != nil {

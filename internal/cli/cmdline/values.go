@@ -21,9 +21,6 @@ func ParseDatetime(text string) (int64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%q %w", text, err)
 	}
-	if n, err := units.ParseInt(text, 64); err == nil && units.TimestampWarning(n) != "" { // it would reread the log
-		return 0, fmt.Errorf("%q %s", text, units.TimestampWarning(n))
-	}
 	return ms, nil
 }
 

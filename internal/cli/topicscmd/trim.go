@@ -113,12 +113,12 @@ func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) 
 }
 
 func (f *trimFlags) run(ctx context.Context, client *kgo.Client, job topics.TrimOptions, e *process.Env) error {
-	if n, err := units.ParseInt(f.before, 64); err == nil && units.TimestampWarning(n) != "" {
-		e.Warn(fmt.Sprintf("--before %d %s", n, units.TimestampWarning(n)))
-	}
 	result, err := topics.Trim(ctx, client, job)
 	if result == nil {
 		return err
+	}
+	if job.Rule == topics.ByTime && job.DryRun && !f.json {
+		fmt.Fprintln(e.Err, "--before means", units.FormatTime(job.Before))
 	}
 	if result.Warning != "" {
 		e.Warn(result.Warning)

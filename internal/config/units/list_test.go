@@ -37,14 +37,11 @@ func TestPrincipalWarning(t *testing.T) {
 	}
 }
 
-func TestParseTimeRefusesSecondsAndCompactDates(t *testing.T) {
-	for _, text := range []string{"20260131", "1780000000", "4000000000", "202601310800"} {
+func TestParseTimeRefusesNumbersInOtherUnits(t *testing.T) {
+	for _, text := range []string{"15", "2027", "5000", "20260131", "1780000000", "4000000000", "202601310800"} {
 		if ms, err := ParseTime(text, time.Now()); err == nil || !strings.Contains(err.Error(), "seconds") {
 			t.Errorf("%s: %d, %v", text, ms, err)
 		}
-	}
-	if ms, err := ParseTime("5000", time.Now()); ms != 5000 || err != nil {
-		t.Errorf("a small timestamp: %d, %v", ms, err)
 	}
 }
 

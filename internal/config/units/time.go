@@ -13,6 +13,7 @@ const day = 24 * time.Hour
 
 var (
 	errDuration = errors.New("must be a duration like 500ms, 3s, 1m, 2h, 7d or PT1H")
+	errMillis   = errors.New("must be a duration like 500ms, 3s, 1m, 2h, 7d or a number of milliseconds")
 
 	durationPart = regexp.MustCompile(`^(` + decimal + `)\pZ*(\pL+)\pZ*`)
 	isoDuration  = regexp.MustCompile(strings.ReplaceAll(`^p((?:Nw)?(?:Nd)?)(?:t((?:Nh)?(?:Nm)?(?:Ns)?))?$`,
@@ -41,12 +42,14 @@ func durationUnit(name string) time.Duration {
 		return day
 	case "w", "week", "weeks":
 		return 7 * day
+	case "y", "yr", "yrs", "year", "years":
+		return 365 * day
 	}
 	return 0
 }
 
-// ParseDuration parses 500ms, 1.5h, 1h30m, 7D, 2 weeks or ISO 8601 (PT1H), in any case. Only 0 needs no unit. Months
-// and years are refused, since they have no fixed length.
+// ParseDuration parses 500ms, 1.5h, 1h30m, 7D, 2 weeks or ISO 8601 (PT1H), in any case. Only 0 needs no unit. A year
+// is 365 days. Months are refused, since they have no usual length.
 func ParseDuration(text string) (time.Duration, error) {
 	text = Trim(text)
 	if text == "0" {
@@ -87,14 +90,10 @@ func ParseMillis(text string) (time.Duration, error) {
 	}
 	d, err := ParseDuration(text)
 	if errors.Is(err, errDuration) || d%time.Millisecond != 0 {
-		return 0, errors.New("must be a duration like 500ms, 3s, 1m, 2h, 7d or a number of milliseconds")
+		return 0, errMillis
 	}
 	return d, err
 }
-
-// minMisreadTime is the least number that can be a date such as 20260131, or a recent time in seconds. Smaller ones are
-// accepted, because applications and tests give records such timestamps on purpose.
-const minMisreadTime = 1e7
 
 // ParseTime returns a time in Unix milliseconds. It takes an ISO 8601 date with an optional time and zone (UTC by
 // default), a duration before now, or the milliseconds themselves. A number that is probably in another unit is
@@ -102,12 +101,8 @@ const minMisreadTime = 1e7
 func ParseTime(text string, now time.Time) (int64, error) {
 	text = Trim(text)
 	if ms, err := ParseInt(text, 64); err == nil && ms >= 0 {
-		if warning := TimestampWarning(ms); warning != "" && ms >= minMisreadTime {
-			return 0, errors.New(warning + ", or a time like 2026-01-31T08:00:00Z or 2026-01-31")
-		}
-		if isOtherUnit(ms, now) {
-			return 0, errors.New(
-				"is centuries ahead as milliseconds since 1970: write a time like 2026-01-31T08:00:00Z")
+		if err := checkNumericTime(ms, now); err != nil {
+			return 0, err
 		}
 		return ms, nil
 	}
@@ -125,6 +120,24 @@ func ParseTime(text string, now time.Time) (int64, error) {
 		"or milliseconds since 1970")
 }
 
+// checkNumericTime refuses a number that was probably not meant as Unix milliseconds, such as 15, 2027 or a time in seconds.
+// 0 passes, as the usual way to write a time before every record.
+func checkNumericTime(ms int64, now time.Time) error {
+	const forms = "write a time like 2026-01-31T08:00:00Z, a day like 2026-01-31 or an age like 15m"
+	switch {
+	case TimestampWarning(ms) != "":
+		return errors.New("is a number, so it counts milliseconds since 1970 and means " + FormatTime(ms) + ": " + forms)
+	case isOtherUnit(ms, now):
+		return errors.New("is centuries ahead as milliseconds since 1970: " + forms)
+	}
+	return nil
+}
+
+// FormatTime writes Unix milliseconds in a form that ParseTime reads.
+func FormatTime(ms int64) string {
+	return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.999 UTC")
+}
+
 // TimestampWarning returns a warning about Unix milliseconds that were probably meant as seconds, days or a date such
 // as 20260131 or 202601310800. It returns "" for others.
 func TimestampWarning(ms int64) string {
@@ -136,17 +149,6 @@ func TimestampWarning(ms int64) string {
 	}
 	return "is too small for milliseconds since 1970 (it means " + time.UnixMilli(ms).UTC().Format(time.DateOnly) +
 		"): write seconds multiplied by 1000"
-}
-
-// RetentionWarning returns a warning about a retention time without a unit that was probably meant as seconds, hours or
-// days, such as 30 or 86400. It returns "" for others.
-func RetentionWarning(text string) string {
-	ms, err := ParseInt(text, 64)
-	if err != nil || ms <= 0 || ms >= day.Milliseconds() || ms%time.Minute.Milliseconds() == 0 {
-		return ""
-	}
-	return "has no unit, so it counts milliseconds and means " + (time.Duration(ms) * time.Millisecond).String() +
-		": add a unit such as ms, s, h or d"
 }
 
 // isOtherUnit reports whether a number is a time near now in microseconds, in nanoseconds or as 20260131080000. Read as

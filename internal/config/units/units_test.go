@@ -35,7 +35,7 @@ func TestParseMillis(t *testing.T) {
 			t.Errorf("%q: got %v, %v, want %v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "s", "6M", "1y", "1us", "-1s", "99999999999999999999d", "106752d",
+	for _, text := range []string{"", "s", "6M", "1us", "-1s", "99999999999999999999d", "106752d",
 		"106751d106751d", "9223372036854775807"} {
 		if got, err := ParseMillis(text); err == nil {
 			t.Errorf("%q: got %v, want an error", text, got)

@@ -81,6 +81,11 @@ func (r *resetter) planReset(ctx context.Context, group string) ([]NewOffset, er
 	if err != nil || len(partitions) == 0 {
 		return nil, err
 	}
+	if r.Execute {
+		if err := r.checkReadable(ctx, group, partitions.Topics()); err != nil {
+			return nil, err
+		}
+	}
 	logs, err := r.listOffsets(ctx, partitions.Topics())
 	if err != nil {
 		return nil, err
@@ -108,33 +113,6 @@ func (r resetter) currentOffsets(ctx context.Context, group string) (kadm.Offset
 		return ShareStarts(ctx, r.client, group)
 	}
 	return r.client.FetchOffsets(ctx, group)
-}
-
-// selectPartitions returns the partitions to reset and, for FromPlan, their planned offsets.
-func (r resetter) selectPartitions(
-	ctx context.Context, group string, committed kadm.OffsetResponses,
-) (kadm.Offsets, kadm.TopicsSet, error) {
-	if r.AllTopics {
-		return nil, committed.Partitions(), nil
-	}
-	if r.Strategy != FromPlan {
-		partitions, err := kafkaadmin.ResolvePartitions(ctx, r.client, r.Selections)
-		return nil, partitions, err
-	}
-	wanted := kadm.Offsets{}
-	var selections []kafkaadmin.Selection
-	for _, p := range r.Plan.Rows {
-		if p.Group == "" || p.Group == group {
-			wanted.AddOffset(p.Topic, p.Partition, p.Offset, -1)
-			selections = append(selections, kafkaadmin.Selection{Topic: p.Topic, Partitions: []int32{p.Partition}})
-		}
-	}
-	if len(selections) == 0 {
-		return nil, nil, fmt.Errorf("reset offsets of group %s: %s has no rows for it", kafkaadmin.Name(group),
-			r.Plan.Name)
-	}
-	partitions, err := kafkaadmin.ResolvePartitions(ctx, r.client, selections)
-	return wanted, partitions, err
 }
 
 // listOffsets returns the log offsets that the strategy needs.

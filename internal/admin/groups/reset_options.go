@@ -19,7 +19,7 @@ const (
 // ResetOptions describe a reset.
 type ResetOptions struct {
 	Selections []kafkaadmin.Selection
-	AllTopics  bool // every partition that the group has committed, instead of Selections
+	AllTopics  bool // the topics in which the group has committed, instead of Selections
 	Execute    bool // false: a dry run
 
 	Strategy Strategy
@@ -29,6 +29,9 @@ type ResetOptions struct {
 	Plan     Plan  // for FromPlan; it also selects the partitions
 	Share    bool  // a group that does not exist becomes a share group
 }
+
+// isRelative reports whether the new offsets follow from the committed ones.
+func (s Strategy) isRelative() bool { return s == ShiftBy || s == ToCurrent }
 
 // NewOffset is one partition of a reset.
 type NewOffset struct {

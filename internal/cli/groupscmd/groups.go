@@ -100,7 +100,7 @@ func (f *groupsFlags) define(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.groups, "group", nil, "group `name`; repeatable")
 	flags.BoolVar(&f.allGroups, "all-groups", false, "select every group")
 	flags.StringArrayVar(&f.topics, "topic", nil, "a topic or some of its partitions, as `topic[:0,1]`; repeatable")
-	flags.BoolVar(&f.allTopics, "all-topics", false, "reset every partition for which the group has an offset")
+	flags.BoolVar(&f.allTopics, "all-topics", false, "reset all partitions of the topics in which the group has an offset")
 	flags.VarPF(&f.state, "state", "",
 		"show each group's state; list can also filter by it: --state stable,empty").NoOptDefVal = cmdline.FilterOn
 	flags.VarPF(&f.kind, "type", "",
@@ -169,7 +169,7 @@ func (f *groupsFlags) apply(
 			output.Warning(p.err, warning)
 		}
 		offsets, err := groups.Reset(ctx, client, names, job)
-		return errors.Join(err, p.reset(offsets, &f.reset, f.allGroups || len(names) > 1))
+		return errors.Join(err, p.reset(offsets, job, &f.reset, f.allGroups || len(names) > 1))
 	case f.delete:
 		return p.done(groups.Delete(ctx, admin, names))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/groups"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/cli/output"
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // printer prints JSON, or text with the columns of kafka-consumer-groups, which scripts rely on.
@@ -80,9 +81,17 @@ func (p printer) list(listed []kadm.ListedGroup, kinds, states bool) error {
 }
 
 // reset prints the planned or committed offsets. For several groups, the CSV has a group column.
-func (p printer) reset(offsets []groups.NewOffset, f *resetFlags, several bool) error {
+func (p printer) reset(offsets []groups.NewOffset, job groups.ResetOptions, f *resetFlags, several bool) error {
 	if p.json {
-		return output.JSON(p.out, map[string]any{"executed": f.execute, "offsets": offsets})
+		result := map[string]any{"executed": f.execute, "offsets": offsets}
+		if job.Strategy == groups.ToDatetime {
+			result["time"] = job.Time
+		}
+		return output.JSON(p.out, result)
+	}
+
+	if f.toDatetime != "" && !f.execute && len(offsets) > 0 {
+		fmt.Fprintln(p.err, "the offsets are those of the first records from", units.FormatTime(job.Time))
 	}
 	for _, o := range offsets {
 		if o.Note != "" {

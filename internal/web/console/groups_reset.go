@@ -17,8 +17,8 @@ import (
 type resetRequest struct {
 	Strategy  groups.Strategy    `json:"strategy,omitempty" doc:"to-earliest, to-latest, to-offset, to-datetime or shift-by."`
 	Value     string             `json:"value,omitempty" doc:"The offset, time or shift."`
-	Topic     string             `json:"topic,omitempty" doc:"By default, all that the group has committed."`
-	Partition *int32             `json:"partition,omitempty"`
+	Topic     string             `json:"topic,omitempty" doc:"By default, all in which the group has committed."`
+	Partition *int32             `json:"partition,omitempty" doc:"By default, all. A shift of all topics leaves out the partitions without a commit."`
 	Offsets   []groups.NewOffset `json:"offsets,omitempty" doc:"A preview's offsets, instead of a strategy."`
 	Execute   bool               `json:"execute,omitempty"`
 }
@@ -26,6 +26,7 @@ type resetRequest struct {
 type resetResult struct {
 	Offsets  []groups.NewOffset `json:"offsets"`
 	Executed bool               `json:"executed"`
+	Time     *int64             `json:"time,omitempty" doc:"What the value of to-datetime means, in Unix milliseconds."`
 }
 
 func (r resetRequest) options() (o groups.ResetOptions, err error) {
@@ -71,5 +72,10 @@ func resetOffsets(q *request, r resetRequest) (*resetResult, error) {
 		// Reset itself refused, for instance because the group has members.
 		err = failure(http.StatusConflict, "%v", err)
 	}
-	return &resetResult{offsets, r.Execute}, err
+
+	result := &resetResult{Offsets: offsets, Executed: r.Execute}
+	if o.Strategy == groups.ToDatetime {
+		result.Time = &o.Time
+	}
+	return result, err
 }

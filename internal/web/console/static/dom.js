@@ -84,6 +84,12 @@ export function openDialog(id, values) {
 /** @param {number | bigint} n */
 export const count = (n) => n.toLocaleString("en-US");
 
+/** @param {number | bigint} ms since 1970 */
+export function formatTime(ms) {
+  const iso = new Date(Number(ms)).toJSON();
+  return iso ? `${iso.replace("T", " ").replace(/(\.000)?Z$/, "")} UTC` : `${ms} ms after 1970`;
+}
+
 /**
  * Puts the fields that have a value into the page's address.
  * @param {Record<string, string>} fields

@@ -1,6 +1,6 @@
 import { call, explain, goTo, parse, sleep } from "./api.js";
 import { confirmSettings } from "./confirm.js";
-import { count, element, fieldsOf, find, openDialog, optionalNumber, pairs } from "./dom.js";
+import { count, element, fieldsOf, find, formatTime, openDialog, optionalNumber, pairs } from "./dom.js";
 import { logIn } from "./login.js";
 import { recordForms } from "./produce.js";
 import { schemaActions } from "./schemas.js";
@@ -15,6 +15,16 @@ function previewRow({ topic, partition, current_offset: current, new_offset: nex
   const numbers = [partition, current, next, current === null ? null : BigInt(next) - BigInt(current)];
   const cells = numbers.map((n) => element("td", "n", n === null ? "–" : count(n)));
   return element("tr", "", element("td", "wrap", topic, element("small", "", note ?? "")), ...cells);
+}
+
+/**
+ * Says what the rows of a preview do not show.
+ * @param {Record<string, string>} fields
+ * @param {number} [time] as the broker has understood it
+ */
+function describeReset({ strategy, topic }, time) {
+  if (time !== undefined) return `Consumers continue with the first records from ${formatTime(time)}.`;
+  return strategy === "shift-by" && !topic ? "Partitions without a committed offset have nothing to shift, and are left out." : "";
 }
 
 /**
@@ -66,13 +76,13 @@ const actions = {
   ...recordForms,
   async previewReset(path, fields) {
     const response = await call("POST", path, { ...fields, partition: optionalNumber(fields.partition) });
-    /** @type {{offsets: NewOffset[]}} */
-    const { offsets } = parse(await response.text());
+    /** @type {{offsets: NewOffset[], time?: number}} */
+    const { offsets, time } = parse(await response.text());
     if (offsets.length === 0) throw new Error("The group has no committed offsets.");
     find("#preview tbody", HTMLElement).replaceChildren(...offsets.map(previewRow));
     // JSON.stringify refuses bigints.
     const rows = offsets.map((o) => `{"topic":${JSON.stringify(o.topic)},"partition":${o.partition},"new_offset":${o.new_offset}}`);
-    openDialog("preview", { offsets: rows.join() });
+    openDialog("preview", { offsets: rows.join(), meaning: describeReset(fields, time) });
   },
   async applyReset(path, { offsets }) {
     await call("POST", path, `{"offsets":[${offsets}],"execute":true}`);

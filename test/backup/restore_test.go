@@ -233,7 +233,8 @@ func TestARestoreWarnsOfRecordsThatHaveExpiredSince(t *testing.T) {
 	original := newSite(t).start()
 	original.client("topics", "create", "brief", "--config", "retention.ms=1")
 	original.client("topics", "create", "young")
-	original.client("topics", "create", "latest", "--config", "retention.ms=1", "--config", "cleanup.policy=compact")
+	original.client("topics", "create", "latest", "--config", "retention.ms=1")
+	original.client("topics", "alter", "latest", "--config", "cleanup.policy=compact")
 	original.client("topics", "create", "history", "--table", "json", "--config", "retention.ms=1000",
 		"--config", "remote.storage.iceberg.retention.ms=-1")
 	target := t.TempDir()

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
 // Summary is one entry of the list of topics.
@@ -30,6 +30,8 @@ type Description struct {
 	Configs    map[string]string `json:"configs"` // those set on the topic
 	Partitions []Partition       `json:"partitions"`
 	Warning    string            `json:"warning,omitempty"` // why Configs is empty or has no effect
+
+	Retention *topicconfig.Retention `json:"retention,omitempty"` // nil if the settings are not shown
 }
 
 // Partition is the leader and the offset range of a partition.
@@ -122,12 +124,7 @@ func withOffsets(ctx context.Context, client *kadm.Client, details kadm.TopicDet
 		if missing != nil {
 			one.Warning = "its settings are not shown without DESCRIBE_CONFIGS on the topic"
 		} else {
-			one.Warning = TableWarning(settingsOf(resource))
-		}
-		for _, c := range resource.Configs {
-			if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
-				one.Configs[c.Key] = c.MaybeValue()
-			}
+			one.addSettings(settingsOf(resource))
 		}
 		for _, p := range d.Partitions.Sorted() {
 			start, _ := l.Starts.Lookup(d.Topic, p.Partition)
@@ -145,4 +142,13 @@ func withOffsets(ctx context.Context, client *kadm.Client, details kadm.TopicDet
 		described = append(described, one)
 	}
 	return described, nil
+}
+
+func (d *Description) addSettings(settings []Setting) {
+	values, own := valuesAndOwn(settings)
+	effective := topicconfig.Described(d.Topic, values)
+
+	d.Configs = own
+	d.Retention = new(effective.Retention())
+	d.Warning = joinWarnings(TableWarning(settings), idleWarning(&effective, own))
 }

@@ -16,6 +16,8 @@ type Setting struct {
 	Name   string `json:"name"`
 	Value  string `json:"value"`
 	Source string `json:"source"` // topic, server or default
+
+	NoEffect string `json:"no_effect,omitempty" doc:"Why this retention does not apply."`
 }
 
 // Settings returns all effective settings of a topic, sorted by name.
@@ -28,7 +30,10 @@ func Settings(ctx context.Context, client *kadm.Client, topic string) ([]Setting
 	if err != nil {
 		return nil, kafkaadmin.TopicError("describe settings of", topic, err, resource.ErrMessage)
 	}
-	return settingsOf(resource), nil
+
+	settings := settingsOf(resource)
+	markIdleRetentions(topic, settings)
+	return settings, nil
 }
 
 // SettingValues is Settings as a map of values by name. After an error it is empty.

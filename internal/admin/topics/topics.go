@@ -37,16 +37,13 @@ type CreateOptions struct {
 	IfNotExists       bool // an existing topic is not an error
 }
 
-// AlterOptions describe a change to topics.
-type AlterOptions struct {
-	Partitions int32 // the new total; 0: unchanged
-	Configs    []kadm.AlterConfig
-	IfExists   bool // a missing topic is not an error
-	DryRun     bool // the change is only validated
-}
-
-// Create creates topics.
+// Create creates topics. It creates none if one would ignore a retention that it is given.
 func Create(ctx context.Context, client *kadm.Client, names []string, o CreateOptions) ([]Result, error) {
+	idle, err := reviewNewRetention(ctx, client, names, o)
+	if err != nil {
+		return nil, err
+	}
+
 	responses, err := client.CreateTopics(ctx, cmp.Or(o.Partitions, -1), o.ReplicationFactor, o.Configs, names...)
 	if err != nil {
 		return nil, fmt.Errorf("create topics: %w", err)
@@ -57,7 +54,8 @@ func Create(ctx context.Context, client *kadm.Client, names []string, o CreateOp
 		switch {
 		case r.Err == nil:
 			all = append(all, Result{
-				Topic: r.Topic, ID: topicID(r.ID), Partitions: r.NumPartitions, Done: "created", Warning: r.ErrMessage,
+				Topic: r.Topic, ID: topicID(r.ID), Partitions: r.NumPartitions, Done: "created",
+				Warning: joinWarnings(r.ErrMessage, idle[r.Topic]),
 			})
 		case errors.Is(r.Err, kerr.TopicAlreadyExists) && o.IfNotExists:
 			all = append(all, Result{Topic: r.Topic, Done: "exists"})
@@ -68,58 +66,6 @@ func Create(ctx context.Context, client *kadm.Client, names []string, o CreateOp
 		}
 	}
 	return all, errors.Join(problems...)
-}
-
-// Alter changes the settings or the partition count of topics.
-func Alter(ctx context.Context, client *kadm.Client, names []string, o AlterOptions) ([]Result, error) {
-	all := []Result{}
-	var problems []error
-	for _, topic := range names {
-		warning, err := alterOne(ctx, client, topic, o)
-		switch {
-		case err == nil && o.DryRun:
-			all = append(all, Result{Topic: topic, Partitions: o.Partitions, Done: "would be altered", Warning: warning})
-		case err == nil:
-			all = append(all, Result{Topic: topic, Partitions: o.Partitions, Done: "altered", Warning: warning})
-		case errors.Is(err, kerr.UnknownTopicOrPartition) && o.IfExists:
-			all = append(all, Result{Topic: topic, Done: "does not exist"})
-		default:
-			problems = append(problems, err)
-			all = append(all, Result{Topic: topic, Error: err.Error()})
-		}
-	}
-	return all, errors.Join(problems...)
-}
-
-// alterOne changes the settings first: they can be reverted, whereas partitions cannot be removed.
-func alterOne(ctx context.Context, client *kadm.Client, topic string, o AlterOptions) (warning string, err error) {
-	alterConfigs, updatePartitions := client.AlterTopicConfigs, client.UpdatePartitions
-	if o.DryRun {
-		alterConfigs, updatePartitions = client.ValidateAlterTopicConfigs, client.ValidateUpdatePartitions
-	}
-	if len(o.Configs) > 0 {
-		responses, err := alterConfigs(ctx, o.Configs, topic)
-		if err != nil {
-			return "", fmt.Errorf("alter topic %s: %w", topic, err)
-		}
-		for _, r := range responses {
-			if r.Err != nil {
-				return "", kafkaadmin.TopicError("alter", topic, r.Err, r.ErrMessage)
-			}
-			warning = r.ErrMessage
-		}
-	}
-	if o.Partitions == 0 {
-		return warning, nil
-	}
-	responses, err := updatePartitions(ctx, int(o.Partitions), topic)
-	if err != nil {
-		return "", fmt.Errorf("alter topic %s: %w", topic, err)
-	}
-	if r := responses[topic]; r.Err != nil {
-		return "", kafkaadmin.TopicError("alter", topic, r.Err, r.ErrMessage)
-	}
-	return warning, nil
 }
 
 // Delete deletes topics. With ifExists, a missing topic is not an error.

@@ -11,6 +11,8 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/cli/output"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // printer prints the results of korvet topics as text or JSON.
@@ -75,7 +77,11 @@ type describedTopic struct {
 
 func (p printer) settings(t describedTopic) {
 	for _, s := range t.Settings {
-		fmt.Fprintf(p.out, "  %-64s # %s\n", escape.Line(s.Name+"="+s.Value), s.Source)
+		note := s.Source
+		if s.NoEffect != "" {
+			note += ", without effect"
+		}
+		fmt.Fprintf(p.out, "  %-64s # %s\n", escape.Line(s.Name+"="+s.Value), note)
 	}
 	if t.Warning != "" {
 		fmt.Fprintf(p.out, "  (%s)\n", t.Warning)
@@ -85,6 +91,21 @@ func (p printer) settings(t describedTopic) {
 			fmt.Fprintf(p.out, "  %s=%s\n", name, escape.Line(t.Configs[name]))
 		}
 	}
+}
+
+func describeRetention(r topicconfig.Retention) string {
+	text := units.FormatRetention(r.Ms)
+	switch {
+	case r.Bytes >= 0 && r.Ms < 0:
+		text = output.Size(r.Bytes) + " for each partition"
+	case r.Bytes >= 0:
+		text += " or " + output.Size(r.Bytes) + " for each partition"
+	}
+
+	if r.TableMs == nil {
+		return text
+	}
+	return text + " in the log, " + units.FormatRetention(*r.TableMs) + " in the table"
 }
 
 func (p printer) describe(list []describedTopic) error {
@@ -97,6 +118,9 @@ func (p printer) describe(list []describedTopic) error {
 		}
 		fmt.Fprintf(p.out, "topic %s, %s, id %s\n", t.Topic, output.Count(len(t.Partitions), "partition"), t.ID)
 		p.settings(t)
+		if t.Retention != nil {
+			fmt.Fprintf(p.out, "  retention: %s\n", describeRetention(*t.Retention))
+		}
 		if err := p.partitions(t.Partitions); err != nil {
 			return err
 		}

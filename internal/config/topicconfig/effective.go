@@ -16,6 +16,8 @@ type Effective struct {
 	Mirror   bool // only copies of another log's records may be appended, at their own offsets
 	Mirrored bool // the topic is or was a mirror, so its log may have gaps
 
+	followsSource bool // the mirror's retention is suspended
+
 	MaterializedView bool // only the view's refresher may append
 
 	MaxMessageBytes             int32
@@ -114,7 +116,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 		LocalRetentionBytes:         num(localRetentionBytes),
 		SegmentBytes:                num(segmentBytes),
 		SegmentMs:                   num(segmentMs),
-		DeleteRetentionMs:           num("delete.retention.ms"),
+		DeleteRetentionMs:           num(deleteRetentionMs),
 		MinCompactionLagMs:          num(minCompactionLagMs),
 		MaxCompactionLagMs:          num(maxCompactionLagMs),
 		MinCleanableDirtyRatio:      ratio,

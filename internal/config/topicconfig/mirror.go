@@ -19,7 +19,8 @@ func OwnRetention(overrides []string) bool {
 func (s *Schema) resolveMirror(e *Effective, topic string, own map[string]string) {
 	e.Mirror = s.flag(topic, own, MirrorEnable)
 	e.Mirrored = e.Mirror || own[MirrorSource] != ""
-	if e.Mirror && !OwnRetention(SplitList(own[MirrorOverrides])) {
+	e.followsSource = e.Mirror && !OwnRetention(SplitList(own[MirrorOverrides]))
+	if e.followsSource {
 		e.RetentionMs, e.RetentionBytes = -1, -1
 	}
 }

@@ -10,6 +10,7 @@ const (
 	retentionBytes        = "retention.bytes"
 	localRetentionMs      = "local.retention.ms"
 	localRetentionBytes   = "local.retention.bytes"
+	deleteRetentionMs     = "delete.retention.ms"
 	minCompactionLagMs    = "min.compaction.lag.ms"
 	maxCompactionLagMs    = "max.compaction.lag.ms"
 	remoteStorageEnable   = "remote.storage.enable"
@@ -56,7 +57,7 @@ func table() []Setting {
 		{Name: "compression.zstd.level", Type: Int, Default: "3", BrokerName: "compression.zstd.level", Effect: Active,
 			check: between(-131072, 22),
 			Doc:   "Level for `compression.type=zstd`."},
-		{Name: "delete.retention.ms", Type: Long, Default: "86400000", BrokerName: "log.cleaner.delete.retention.ms",
+		{Name: deleteRetentionMs, Type: Long, Default: "86400000", BrokerName: "log.cleaner.delete.retention.ms",
 			Effect: Active, check: atLeast(0),
 			Doc: "How long compaction keeps a tombstone, counted from the first pass that saw it, or in a tiered " +
 				"topic from when it left Redis."},

@@ -9,11 +9,19 @@ import (
 )
 
 // ParseSetting converts the value of a topic setting, as people type it, to the form that Kafka's protocol requires:
-// retention.ms=7d and segment.bytes=1Gi become plain numbers. The broker still validates the result.
+// retention.ms=7d, retention.ms=forever and segment.bytes=1Gi become plain numbers. The broker still validates the
+// result.
 func ParseSetting(name, text string) (string, error) {
 	text = units.Trim(text)
 	n, err := units.ParseInt(text, 64)
 	switch isTime, isSize := strings.HasSuffix(name, ".ms"), strings.HasSuffix(name, ".bytes"); {
+	case name == deleteRetentionMs && units.IsForever(text): // Kafka refuses -1 here.
+		return longMax, nil
+	case err != nil && strings.HasSuffix(name, retentionMs):
+		d, failure := units.ParseRetention(text)
+		n, err = d.Milliseconds(), failure
+	case err != nil && strings.HasSuffix(name, retentionBytes):
+		n, err = units.ParseRetentionSize(text)
 	case err != nil && isTime:
 		d, failure := units.ParseMillis(text)
 		n, err = d.Milliseconds(), failure

@@ -15,6 +15,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/health/freshness"
 )
 
@@ -25,6 +26,8 @@ func templateFuncs() template.FuncMap {
 		"count":          formatInteger,
 		"bytes":          numeric(formatBytes),
 		"duration":       numeric(formatMillis),
+		"retention":      numeric(formatRetention),
+		"logRetention":   formatLogRetention,
 		"ago":            func(ms int64) string { return humanize.Time(time.UnixMilli(ms)) },
 		"utc":            func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.DateTime) },
 		"per":            func(total, n int64) int64 { return (total + n/2) / max(1, n) },
@@ -132,9 +135,31 @@ func formatMillis(ms float64) string {
 	return formatCount(math.Round(ms*precision)/precision) + " " + unit
 }
 
-// readableSetting restates a large number of milliseconds or bytes.
+func formatRetention(ms float64) string {
+	if ms < 0 {
+		return "forever"
+	}
+	return formatMillis(ms)
+}
+
+// formatLogRetention names the limits of a log. The size is that of each partition.
+func formatLogRetention(r topicconfig.Retention) string {
+	age := formatRetention(float64(r.Ms))
+	size := formatBytes(float64(r.Bytes)) + "/partition"
+	switch {
+	case r.Bytes < 0:
+		return age
+	case r.Ms < 0:
+		return size
+	}
+	return age + " or " + size
+}
+
+// readableSetting restates a large number of milliseconds or bytes, and a retention without a limit.
 func readableSetting(name, value string) string {
 	switch n, err := strconv.ParseInt(value, 10, 64); {
+	case n == -1 && topicconfig.IsRetention(name):
+		return "forever"
 	case err != nil || n < 1000:
 	case n == math.MaxInt64:
 		return "unlimited"

@@ -64,7 +64,7 @@ type documentedSetting struct {
 	topics.Setting
 	Doc                  string
 	CreationOnly, Unused bool
-	Input                string // choice, time, size, integer, number or text
+	Input                string // choice, retention, time, size, integer, number or text
 	Choices              []string
 }
 
@@ -140,6 +140,8 @@ func inputFor(s *topicconfig.Setting) (input string, choices []string) {
 		return "choice", append(slices.Clone(s.Choices), strings.Join(s.Choices, ","))
 	case s.Choices != nil:
 		return "choice", s.Choices
+	case strings.HasSuffix(s.Name, "retention.ms"):
+		return "retention", nil
 	case strings.HasSuffix(s.Name, ".ms"):
 		return "time", nil
 	case strings.HasSuffix(s.Name, ".bytes"):
@@ -156,7 +158,9 @@ func inputFor(s *topicconfig.Setting) (input string, choices []string) {
 func (s documentedSetting) Typed() string {
 	n, _ := strconv.ParseInt(s.Value, 10, 64)
 	switch {
-	case n > 0 && s.Input == "time":
+	case n == -1 && s.Input == "retention":
+		return "forever"
+	case n > 0 && (s.Input == "time" || s.Input == "retention"):
 		return withUnit(n, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}})
 	case n > 0 && s.Input == "size":
 		return typedSize(n)

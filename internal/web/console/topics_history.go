@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -68,6 +69,7 @@ func sumHistories(histories [][]metrics.Traffic) []throughput {
 type chartedTopic struct {
 	*topicDetail
 	Charts []chart
+	Idle   []topicconfig.IdleRetention
 }
 
 func topicPage(q *request) (*chartedTopic, error) {
@@ -82,5 +84,12 @@ func topicPage(q *request) (*chartedTopic, error) {
 	}
 
 	d.Warning = cmp.Or(d.Warning, history.Warning)
-	return &chartedTopic{d, throughputCharts(history.Points)}, nil
+	page := &chartedTopic{topicDetail: d, Charts: throughputCharts(history.Points)}
+	if d.Topic.Policy == nil {
+		return page, nil
+	}
+	if t, err := q.topic(acl.DescribeConfigs); err == nil {
+		page.Idle = t.Config.IdleRetentions(q.Metadata.Schema().Chosen(t.Name, t.Configs))
+	}
+	return page, nil
 }

@@ -69,13 +69,14 @@ func (q *request) topicColumns() columns[*metadata.Topic] {
 		"name":       func(t *metadata.Topic) sortKey { return byText(t.Name) },
 		"partitions": func(t *metadata.Topic) sortKey { return byNumber(t.Partitions) },
 		"retention": func(t *metadata.Topic) sortKey {
+			ms := t.Config.Retention().Ms
 			switch {
 			case !q.access.Allows(acl.DescribeConfigs, acl.Topic, t.Name):
 				return byNumber(-1)
-			case !t.Config.Delete || t.Config.RetentionMs < 0:
+			case ms < 0:
 				return byNumber(math.Inf(1))
 			}
-			return byNumber(t.Config.RetentionMs)
+			return byNumber(ms)
 		},
 	}
 }

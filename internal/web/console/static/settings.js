@@ -3,6 +3,7 @@ import { element, find } from "./dom.js";
 
 /** @type {Record<string, string>} */
 const hints = {
+  retention: "A retention takes a unit, such as 12h, 7d or 1y, or is forever. Without a unit it counts milliseconds.",
   time: "A time takes a unit, such as 30s, 12h or 7d. Without one it counts milliseconds.",
   size: "A size takes a unit, such as 512KB or 10GB. Without one it counts bytes.",
 };

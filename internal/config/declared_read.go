@@ -194,7 +194,7 @@ func (d *declaration) setConfig(schema *topicconfig.Schema, name, text string) e
 	return err
 }
 
-// finish adds the settings of the table.
+// finish adds the settings of the table, and checks them together.
 func (d *declaration) finish() error {
 	if d.Name == "" {
 		return errors.New("belongs to a declaration without a name")
@@ -207,5 +207,7 @@ func (d *declaration) finish() error {
 		}
 		d.Configs[name] = d.table[name]
 	}
-	return nil
+
+	effective := topicconfig.Described(d.Name, d.Configs)
+	return effective.CheckRetention(d.Configs)
 }

@@ -44,7 +44,7 @@ Flags override environment variables, which override the configuration file.
 - **Environment**: the name in upper case, with dots and dashes replaced by ` + "`_`" + `: ` + "`KORVET_BROKER_ADVERTISED_HOST`" + `. List elements are numbered, as in ` + "`KORVET_TOPICS_0_NAME`" + `, and lists of words are comma-separated. Kubernetes service variables (` + "`KORVET_PORT=tcp://...`, `KORVET_SERVICE_HOST`" + ` ...) are not settings, and ` + "`KORVET_TEST_*`" + ` belong to korvet's own tests.
 - **Flags**: ` + "`--korvet.broker.port=9093`" + ` for ` + "`korvet server`" + ` and the other commands that read settings.
 
-A setting has the type of its default, or is text. A size is a number of bytes or ` + "`512KB`, `1.5GB`, `10Gi`" + ` (all powers of 1024). A duration is ` + "`500ms`, `3s`, `1m`, `2h`, `7d`, `1h30m`, `1.5 hours`, `PT1H`" + ` or a number of milliseconds. Units may be in any case, but 6M is refused: it could mean months.
+A setting has the type of its default, or is text. A size is a number of bytes or ` + "`512KB`, `1.5GB`, `10Gi`" + ` (all powers of 1024). A duration is ` + "`500ms`, `3s`, `1m`, `2h`, `7d`, `1h30m`, `1.5 hours`, `PT1H`" + ` or a number of milliseconds. A year, as in 1y, is 365 days, and a retention may be forever. Units may be in any case, but 6M is refused: it could mean months.
 A host has no scheme or port. A path may begin with ~/ or be a file URL, unless something exists under that literal name.
 Unknown names and invalid values prevent startup, and all of them are reported. ` + "`korvet config`" + ` prints each effective value and its source, with secrets masked.
 Dynamic settings can be changed at run time with ` + "`kafka-configs --entity-type brokers`" + `.

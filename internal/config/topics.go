@@ -119,7 +119,12 @@ func patternWord(setting string, check func(any) string) func(*TopicPattern, str
 // patternTime sets a topic setting to a duration in ms, with a minimum.
 func patternTime(setting string, low int64) func(*TopicPattern, string) error {
 	return func(p *TopicPattern, text string) error {
-		d, err := units.ParseMillis(text)
+		parse := units.ParseMillis
+		if topicconfig.IsRetention(setting) {
+			parse = units.ParseRetention
+		}
+
+		d, err := parse(text)
 		if err == nil && d.Milliseconds() < low {
 			err = fmt.Errorf("must be at least %d ms", low)
 		}
@@ -131,7 +136,12 @@ func patternTime(setting string, low int64) func(*TopicPattern, string) error {
 // patternBytes sets a topic setting to a size within bounds, or to -1.
 func patternBytes(setting string, low, high int64) func(*TopicPattern, string) error {
 	return func(p *TopicPattern, text string) error {
-		n, err := units.ParseSize(text)
+		parse := units.ParseSize
+		if topicconfig.IsRetention(setting) {
+			parse = units.ParseRetentionSize
+		}
+
+		n, err := parse(text)
 		if err == nil && n != -1 && (n < low || n > high) {
 			err = fmt.Errorf("must be -1, or %d to %d bytes", max(0, low), high)
 		}

@@ -24,17 +24,17 @@ const (
 // ParseRetention reads "forever" or a duration with a unit.
 func ParseRetention(text string) (Retention, error) {
 	text = strings.ToLower(units.Trim(text))
-	if text == "forever" || text == "-1" {
+	if units.IsForever(text) || text == "-1" {
 		return Forever, nil
 	}
 
 	d, err := units.ParseDuration(text)
 	if err != nil {
-		return 0, fmt.Errorf("%q is neither forever nor a duration such as 12h or 365d", text)
+		return 0, fmt.Errorf("%q is neither forever nor a duration such as 12h, 30d or 1y", text)
 	}
 	// 6m is more likely to mean months than minutes, and would delete nearly everything.
 	if d < time.Hour {
-		return 0, fmt.Errorf("%s is less than an hour: write months and years as days, such as 180d", text)
+		return 0, fmt.Errorf("%s is less than an hour: write months as days, such as 180d", text)
 	}
 	return Retention(d.Truncate(time.Millisecond)), nil
 }

@@ -63,6 +63,17 @@ func (m *Migration) targetConfigs(ctx context.Context) (configs map[string]strin
 	return configs, unknown, m.addPinned(ctx, configs, source.Select(source.Pinned))
 }
 
+// checkRetention refuses a requested retention that a new target with these settings would ignore.
+func (m *Migration) checkRetention(values map[string]string) error {
+	requested := map[string]string{}
+	for name, value := range m.o.Configs {
+		requested[name] = *value
+	}
+
+	effective := topicconfig.Described(m.o.Target, values)
+	return effective.CheckRetention(requested)
+}
+
 // unknownConfigs lists the settings that the target's cluster does not report for a new topic.
 func (m *Migration) unknownConfigs(ctx context.Context, own []string) ([]string, error) {
 	known, err := m.newTopicConfigs(ctx, nil)

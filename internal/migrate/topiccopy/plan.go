@@ -127,7 +127,7 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 		values[name] = value
 	}
 	slices.Sort(p.Changed)
-	return values, nil
+	return values, m.checkRetention(values)
 }
 
 // partitions measures the source.

@@ -62,10 +62,15 @@ func (r *Restore) chooseConfigs() (map[string]string, error) {
 	wanted := settings.Chosen(r.Name, own)
 	maps.Copy(wanted, r.Configs)
 	altered, err := settings.Alter(r.Name, own, wanted)
-	if err == nil && r.source.table != nil && !topicconfig.Tiered(altered) && topicconfig.Tiered(own) {
-		err = errors.New("its table holds records, so turn the remote tier off only after the restore")
+	if err != nil {
+		return nil, err
 	}
-	return altered, err
+	if r.source.table != nil && !topicconfig.Tiered(altered) && topicconfig.Tiered(own) {
+		return nil, errors.New("its table holds records, so turn the remote tier off only after the restore")
+	}
+
+	effective := settings.Effective(r.Name, altered)
+	return altered, effective.CheckRetention(r.Configs)
 }
 
 // warnOfRetention warns if the table may have records that have expired since the backup. Those from Redis count as

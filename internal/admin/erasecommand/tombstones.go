@@ -2,6 +2,7 @@ package erasecommand
 
 import (
 	"context"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -72,7 +73,9 @@ func (s *survey) addTombstones(found *[verdicts]rowList) {
 // addExpiring reports records that compaction removes after delete.retention.ms.
 func (s *survey) addExpiring(place, what, ends string) {
 	left := s.add(place, what, ends)
-	if c := &s.Topic.Config; c.Compact {
+	c := &s.Topic.Config
+	expires := c.DeleteRetentionMs < math.MaxInt64/2 // A longer time stands for forever, and would overflow.
+	if c.Compact && expires {
 		left.EndsMs = s.erasure.StageMs + c.DeleteRetentionMs + c.DeleteRetentionMs/4 // They expire by the file.
 	}
 }

@@ -1,7 +1,12 @@
 package messages
 
 import (
+	"bytes"
+	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -27,11 +32,11 @@ func (e *Encoder) AcceptedKinds() func(field string) codec.Kinds {
 }
 
 // encode leaves null as it is, so that tombstones pass. So does a nil Encoder with any data.
-func (e *Encoder) encode(part schema.Part, json []byte) ([]byte, []codec.Warning, error) {
-	if e == nil || json == nil {
-		return json, nil, nil
+func (e *Encoder) encode(part schema.Part, text []byte) ([]byte, []codec.Warning, error) {
+	if e == nil || text == nil {
+		return text, nil, nil
 	}
-	data, warnings, err := codec.Encoder{Schema: e.Schema, ID: schema.ID{Number: e.ID}, Message: e.Message}.Encode(json)
+	data, warnings, err := codec.Encoder{Schema: e.Schema, ID: schema.ID{Number: e.ID}, Message: e.Message}.Encode(text)
 	if err != nil {
 		return nil, nil, fmt.Errorf("the %s does not match schema %d: %w", part, e.ID, err)
 	}
@@ -47,9 +52,14 @@ func (e *Encoder) encode(part schema.Part, json []byte) ([]byte, []codec.Warning
 // Encoders holds the encoders of a record's key and value. Either may be nil.
 type Encoders struct{ Key, Value *Encoder }
 
-// Encode replaces the JSON in a record's key and value.
+// Encode replaces the JSON in a record's key and value. A key that is a string needs no quotes.
 func (e Encoders) Encode(r *kgo.Record) ([]codec.Warning, error) {
-	key, keyWarnings, err := e.Key.encode(schema.Key, r.Key)
+	key := r.Key
+	if e.Key != nil && isPlainText(key) {
+		key = Quote(key)
+	}
+
+	key, keyWarnings, err := e.Key.encode(schema.Key, key)
 	if err != nil {
 		return nil, err
 	}
@@ -59,4 +69,16 @@ func (e Encoders) Encode(r *kgo.Record) ([]codec.Warning, error) {
 	}
 	r.Key, r.Value = key, value
 	return append(keyWarnings, valueWarnings...), nil
+}
+
+// isPlainText reports whether a key is text that is neither JSON nor a failed attempt at it.
+func isPlainText(key []byte) bool {
+	text := bytes.TrimSpace(key)
+	return len(text) > 0 && !strings.Contains(`{["`, string(text[:1])) && utf8.Valid(key) && !json.Valid(key)
+}
+
+// Quote returns text as a JSON string, with only the escapes that JSON requires, as serializers write it.
+func Quote(text []byte) []byte {
+	quoted, _ := jsontext.AppendQuote(nil, text) // It replaces the bytes that are not UTF-8.
+	return quoted
 }

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -28,7 +29,8 @@ type KeyLookup struct {
 	Authorize func(*http.Request) error
 	Port      *url.URL
 	Topic     string
-	Encoding  string // of the keys: base64, hex, json or, for bytes as they are, empty
+	Encoding  string       // of the keys: base64, hex, json or, for text and other bytes as they are, empty
+	Warn      func(string) // may be nil
 }
 
 // Latest is the latest record of a key, as the broker has decoded it.
@@ -57,12 +59,21 @@ func (e *LookupError) Error() string { return e.Message }
 // Find returns one record for each of up to MaxLookupKeys keys, or nil for a key that has none.
 // If the records are too large for one response, it asks for them in parts.
 func (l *KeyLookup) Find(ctx context.Context, keys []string) ([]*Latest, error) {
+	if l.Encoding == "" && len(keys) > 1 && slices.ContainsFunc(keys, isBinary) { // Base64 would hide the others' text.
+		return l.findInHalves(ctx, keys)
+	}
+
 	records, err := l.request(ctx, keys)
 	refusal, refused := errors.AsType[*LookupError](err)
 	if !refused || refusal.Status != http.StatusRequestEntityTooLarge || len(keys) == 1 {
 		return records, err
 	}
+	return l.findInHalves(ctx, keys)
+}
 
+func isBinary(key string) bool { return !utf8.ValidString(key) }
+
+func (l *KeyLookup) findInHalves(ctx context.Context, keys []string) (records []*Latest, _ error) {
 	for half := range slices.Chunk(keys, (len(keys)+1)/2) {
 		more, err := l.Find(ctx, half)
 		if err != nil {
@@ -89,6 +100,7 @@ func (l *KeyLookup) request(ctx context.Context, keys []string) ([]*Latest, erro
 
 	var result struct {
 		Records []*Latest `json:"records"`
+		Warning string    `json:"warning"`
 	}
 	if err := json.NewDecoder(response.Body).Decode(&result); err != nil {
 		return nil, fmt.Errorf("read the response of %s: %w", l.Port.Host, err)
@@ -96,12 +108,15 @@ func (l *KeyLookup) request(ctx context.Context, keys []string) ([]*Latest, erro
 	if len(result.Records) != len(keys) {
 		return nil, fmt.Errorf("%s returned %d records for %d keys", l.Port.Host, len(result.Records), len(keys))
 	}
+	if result.Warning != "" && l.Warn != nil {
+		l.Warn(result.Warning)
+	}
 	return result.Records, nil
 }
 
 func (l *KeyLookup) newRequest(ctx context.Context, keys []string) (*http.Request, error) {
 	encoding, texts := l.Encoding, keys
-	if encoding == "" { // JSON would replace the bytes that are not UTF-8.
+	if encoding == "" && slices.ContainsFunc(keys, isBinary) { // JSON would replace the bytes that are not UTF-8.
 		encoding, texts = "base64", nil
 		for _, key := range keys {
 			texts = append(texts, base64.StdEncoding.EncodeToString([]byte(key)))

@@ -37,13 +37,14 @@ func NewGet(e *process.Env) *cobra.Command {
 		Use:   "get TOPIC KEY...",
 		Short: "Print the latest records of keys in a compacted topic",
 		Long: `Print the latest committed record of each key, one per line, from whichever partition has it. If a key has no
-record, or its latest is a tombstone, the command prints the others and exits with 1.
+record, or its latest is a tombstone, the command prints the others and exits with 1. A key that has no record as text
+is also sought with the topic's key schema.
 
 ` + formatHelp,
 		Example: `  korvet get customers alice
   korvet get customers alice bob --json
   korvet get counters 000000000000002a --key-encoding hex
-  korvet get accounts '{"id":42}' --key-encoding json --decode`,
+  korvet get accounts '{"id":42}' --decode`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.validate(args); err != nil {
 				return usage.Error(err)
@@ -128,7 +129,7 @@ func (f *getFlags) openLookup(ctx context.Context, e *process.Env, topic string)
 		return nil, usage.Error(err)
 	}
 
-	lookup := &messages.KeyLookup{Client: client, Authorize: authorize, Port: address, Topic: topic}
+	lookup := &messages.KeyLookup{Client: client, Authorize: authorize, Port: address, Topic: topic, Warn: e.Warn}
 	if f.encoding != "text" {
 		lookup.Encoding = f.encoding
 	}

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"context"
 	"errors"
 	"math"
 	"net/http"
@@ -24,7 +23,8 @@ const (
 	// lookupTimeout is how long a look-up waits for a log that is changing hands, or for the index.
 	lookupTimeout = 10 * time.Second
 
-	encodingDoc = "`base64`, `hex`, `json` for a key that has a schema or, for text, absent."
+	encodingDoc = "`base64`, `hex`, `json` for a key that has a schema or, for text, absent. " +
+		"Text that has no record is also sought with the topic's key schema."
 )
 
 func keyRoutes() []route {
@@ -75,6 +75,7 @@ type keysRequest struct {
 
 type keyRecords struct {
 	Records []*keyRecord `json:"records" doc:"One for each key, in order; null if it has no record."`
+	Warning string       `json:"warning,omitempty" doc:"A key without a record does not match the topic's key schema."`
 }
 
 func getKey(q *request) (*keyRecord, error) {
@@ -90,10 +91,13 @@ func getKey(q *request) (*keyRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	if found[0] == nil {
+	switch {
+	case found.Warning != "":
+		return nil, failure(http.StatusNotFound, "the key %.200q has no record: %s", key, found.Warning)
+	case found.Records[0] == nil:
 		return nil, failure(http.StatusNotFound, "the key %.200q has no record", key)
 	}
-	return found[0], nil
+	return found.Records[0], nil
 }
 
 func getKeys(q *request, body keysRequest) (result keyRecords, err error) {
@@ -108,70 +112,39 @@ func getKeys(q *request, body keysRequest) (result keyRecords, err error) {
 		keys[i] = *key
 	}
 
-	result.Records, err = q.lookUp(keys, body.Encoding)
-	return result, err
+	return q.lookUp(keys, body.Encoding)
 }
 
 // lookUp returns the latest record of each key, or nil if it has none or that is a tombstone.
-func (q *request) lookUp(keys []string, encoding string) ([]*keyRecord, error) {
+func (q *request) lookUp(keys []string, encoding string) (found keyRecords, _ error) {
 	t, err := q.topic(acl.Read)
 	if err != nil {
-		return nil, err
+		return found, err
 	}
 	usage := q.meters()
 	if err := usage.admit(q.w); err != nil {
-		return nil, err
+		return found, err
 	}
 	defer usage.record()
 
-	forms, err := q.storedForms(t, keys, encoding)
+	search := keySearch{request: q, topic: t, decoder: q.decoder(t)}
+	latest, warning, err := search.find(keys, encoding)
 	if err != nil {
-		return nil, err
-	}
-	latest, err := q.findLatest(t.Name, forms)
-	if err != nil {
-		return nil, err
+		return found, err
 	}
 
-	decoder := q.decoder(t)
-	found := make([]*keyRecord, len(keys))
+	found = keyRecords{make([]*keyRecord, len(keys)), warning}
 	for i, r := range latest {
-		if r == nil || r.Deletes {
+		if !isLive(r) {
 			continue
 		}
-		found[i], err = q.newKeyRecord(t, decoder, r)
+		found.Records[i], err = q.newKeyRecord(t, search.decoder, r)
 		if err != nil {
-			return nil, err
+			return found, err
 		}
-		usage.bytes += found[i].Size
+		usage.bytes += found.Records[i].Size
 	}
 	return found, nil
-}
-
-// findLatest returns, for each key, the latest record among all the forms in which it may be stored.
-func (q *request) findLatest(topic string, forms [][][]byte) ([]*lookup.Record, error) {
-	var all [][]byte
-	for _, ofKey := range forms {
-		all = append(all, ofKey...)
-	}
-
-	ctx, cancel := context.WithTimeout(q.ctx, lookupTimeout)
-	defer cancel()
-	records, err := q.Keys.Find(ctx, topic, all)
-	if err != nil {
-		return nil, lookupError(topic, err)
-	}
-
-	latest := make([]*lookup.Record, len(forms))
-	for i, ofKey := range forms {
-		for _, r := range records[:len(ofKey)] {
-			if r != nil && r.After(latest[i]) {
-				latest[i] = r
-			}
-		}
-		records = records[len(ofKey):]
-	}
-	return latest, nil
 }
 
 func lookupError(topic string, err error) error {
@@ -193,6 +166,16 @@ func tooManyKeys(reason string) error {
 }
 
 func (q *request) newKeyRecord(t *metadata.Topic, decoder *messages.Decoder, found *lookup.Record) (*keyRecord, error) {
+	r, err := kafkaRecord(t, found)
+	if err != nil {
+		return nil, err
+	}
+
+	out := &keyRecord{message{Record: messages.FromKafka(r), Size: messages.Size(r)}, found.OtherPartitions}
+	return out, q.decodeInto(&out.message, decoder, r, math.MaxInt)
+}
+
+func kafkaRecord(t *metadata.Topic, found *lookup.Record) (*kgo.Record, error) {
 	r := &kgo.Record{
 		Topic: t.Name, Partition: found.Partition, Offset: found.Offset, Timestamp: time.UnixMilli(found.Timestamp),
 		Key: found.Key, Value: found.Value,
@@ -200,10 +183,5 @@ func (q *request) newKeyRecord(t *metadata.Topic, decoder *messages.Decoder, fou
 	err := datafile.EachHeader(found.Headers, func(key, value []byte) {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
 	})
-	if err != nil {
-		return nil, err
-	}
-
-	out := &keyRecord{message{Record: messages.FromKafka(r), Size: messages.Size(r)}, found.OtherPartitions}
-	return out, q.decodeInto(&out.message, decoder, r, math.MaxInt)
+	return r, err
 }

@@ -41,36 +41,61 @@ func (q *request) storedForms(t *metadata.Topic, keys []string, encoding string)
 	return forms, nil
 }
 
-// schemaForms encodes JSON keys with every version of the topic's key subject, because the version's id is part of the
-// stored key.
+// schemaForms is storedForms for JSON keys, which must match the topic's key schema.
 func (q *request) schemaForms(t *metadata.Topic, keys []string) ([][][]byte, error) {
+	subject := keySubject(t)
+	if q.opt.Registry && !registry.Allows(q.access, registry.Read, subject) {
+		return nil, failure(http.StatusForbidden, "encoding=json needs the right to read the subject %q", subject)
+	}
 	encoders, err := q.keyEncoders(t, len(keys))
 	if err != nil {
 		return nil, err
 	}
+	if len(encoders) == 0 {
+		return nil, invalid("encoding=json needs the subject %q, which does not exist", subject)
+	}
 
-	forms := make([][][]byte, len(keys))
+	forms, mismatches, err := encodeKeys(encoders, slices.Collect(slices.Chunk(keys, 1)))
+	for i := range forms {
+		if len(forms[i]) == 0 {
+			return nil, invalid("key %d matches no version of the topic's key schema: %v", i+1, mismatches[i])
+		}
+	}
+	return forms, err
+}
+
+// encodeKeys encodes keys with every version of a subject, because the version's id is part of the stored key. readings
+// has, for each key, the JSON texts that it may stand for. mismatches has the first error of each key.
+func encodeKeys(encoders []codec.Encoder, readings [][]string) (forms [][][]byte, mismatches []error, _ error) {
+	forms = make([][][]byte, len(readings))
+	mismatches = make([]error, len(readings))
 	bytes := 0
-	for i, key := range keys {
-		var mismatch error
+	for i, texts := range readings {
+		add := func(form []byte) {
+			if !slices.ContainsFunc(forms[i], func(other []byte) bool { return slices.Equal(form, other) }) {
+				forms[i] = append(forms[i], form)
+				bytes += len(form)
+			}
+		}
+
 		for _, encoder := range encoders {
-			some, err := formsOf(encoder, key)
-			mismatch = cmp.Or(mismatch, err)
-			for _, form := range some {
-				if !slices.ContainsFunc(forms[i], func(other []byte) bool { return slices.Equal(form, other) }) {
-					forms[i] = append(forms[i], form)
-					bytes += len(form)
+			for _, text := range texts {
+				some, err := formsOf(encoder, text)
+				mismatches[i] = cmp.Or(mismatches[i], err)
+				for _, form := range some {
+					add(form)
 				}
 			}
 			if bytes > maxKeyEncodingBytes {
-				return nil, tooManyKeys("the encoded keys exceed " + formatBytes(maxKeyEncodingBytes))
+				return nil, nil, tooManyKeys("the encoded keys exceed " + formatBytes(maxKeyEncodingBytes))
 			}
 		}
-		if len(forms[i]) == 0 {
-			return nil, invalid("key %d matches no version of the topic's key schema: %v", i+1, mismatch)
-		}
 	}
-	return forms, nil
+	return forms, mismatches, nil
+}
+
+func keySubject(t *metadata.Topic) string {
+	return unprefixed.SubjectName(t.Config.Subjects(), t.Name, schema.Key)
 }
 
 // formsOf returns a key with its schema's id, and without. The id may be in a header, or follow from the topic's settings.
@@ -87,23 +112,18 @@ func formsOf(encoder codec.Encoder, key string) ([][]byte, error) {
 }
 
 // keyEncoders returns an encoder for each version of the topic's key subject, from the newest. Softly deleted versions
-// count, since records may still have them.
+// count, since records may still have them. There are none if the subject does not exist.
 func (q *request) keyEncoders(t *metadata.Topic, keys int) (encoders []codec.Encoder, _ error) {
 	view, err := q.registryView()
 	if err != nil {
 		return nil, err
 	}
-	subject := unprefixed.SubjectName(t.Config.Subjects(), t.Name, schema.Key)
-	if !registry.Allows(q.access, registry.Read, subject) {
-		return nil, failure(http.StatusForbidden, "encoding=json needs the right to read the subject %q", subject)
-	}
 
+	subject := keySubject(t)
 	versions, err := view.Subject(q.ctx, subject)
 	switch {
 	case err != nil:
 		return nil, err
-	case len(versions) == 0:
-		return nil, invalid("encoding=json needs the subject %q, which does not exist", subject)
 	case len(versions)*keys > maxKeyEncodings:
 		return nil, tooManyKeys(fmt.Sprintf("the subject %q has %d versions, and keys times versions must not exceed %d",
 			subject, len(versions), maxKeyEncodings))

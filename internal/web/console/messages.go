@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -14,7 +13,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/filter"
 	"github.com/korvet-io/korvet/internal/admin/messages"
-	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
@@ -47,6 +45,7 @@ type readSummary struct {
 	messages.Progress
 	Cursor string `json:"cursor" doc:"Continues with later records, with from=cursor."`
 	Older  string `json:"older,omitempty" doc:"Continues with earlier records, with from=newest. Absent if there are none."`
+	Time   *int64 `json:"time,omitempty" doc:"With from=time, what at means, in Unix milliseconds."`
 }
 
 // newMessage cuts a record to limit bytes, between characters.
@@ -124,6 +123,7 @@ func readMessages(q *request) error {
 		return err
 	}
 	done.Cursor = formatCursor(done.Next, t.Partitions)
+	done.Time = query.time
 	last := messageEvent{Done: &done}
 	timeLimit := err == context.DeadlineExceeded && (done.Scanned > 0 || done.AtEnd) // a wrapped one is a failed fetch
 	if err != nil && !timeLimit {
@@ -176,58 +176,4 @@ func messagesPage(q *request) (*topicDetail, error) {
 		return nil, err
 	}
 	return &topicDetail{Topic: q.summarize(t, nil)}, nil
-}
-
-type producedRecord struct {
-	messages.Record
-	Warning string `json:"warning,omitempty"`
-}
-
-type produceRequest struct {
-	messages.Record
-	KeySubject   string `json:"key_subject,omitempty" doc:"Encodes the key, which is JSON text, with its latest schema."`
-	ValueSubject string `json:"value_subject,omitempty" doc:"The same for the value."`
-	Message      string `json:"message,omitempty" doc:"The value's Protobuf message. By default, the first."`
-}
-
-func produce(q *request, r produceRequest) (p producedRecord, err error) {
-	t, err := q.topic(acl.Write)
-	if err != nil {
-		return p, err
-	}
-	r.Topic = t.Name
-	record, err := r.ToKafka()
-	if err != nil {
-		return p, invalid("%v", err)
-	} else if record.Partition >= t.Partitions {
-		return p, invalid("the topic's last partition is %d", t.Partitions-1)
-	}
-	key, keyErr := q.encoder(r.KeySubject, "")
-	value, valueErr := q.encoder(r.ValueSubject, r.Message)
-	if err := cmp.Or(keyErr, valueErr); err != nil {
-		return p, err
-	}
-	encoders := messages.Encoders{Key: key, Value: value}
-	if err := encoders.FitTopic(q.ctx, &callerSchemas{q: q}, t.Config.Subjects()); err != nil {
-		return p, err
-	}
-	doubtful, err := encoders.Encode(record)
-	if err != nil {
-		return p, invalid("%v", err)
-	}
-
-	warnings, err := q.placeByKey(t, record)
-	if err != nil {
-		return p, err
-	}
-	warnings = append(warnings, q.unencodedParts(t, record)...)
-	for _, w := range doubtful {
-		warnings = append(warnings, w.Text)
-	}
-	if warning := units.TimestampWarning(r.Timestamp); warning != "" {
-		warnings = append(warnings, "the timestamp "+warning)
-	}
-	p.Warning = strings.Join(warnings, "; ")
-	p.Record, err = messages.Write(q.ctx, q.kafka, record)
-	return p, err
 }

@@ -43,6 +43,7 @@ func messageParams() []param {
 type messageQuery struct {
 	messages.Query
 	backward bool
+	time     *int64 // where the read starts, if that is a time
 	truncate int
 	fields   []filter.Field
 }
@@ -79,8 +80,18 @@ func parseMessageQuery(q *request, t *metadata.Topic) (m messageQuery, err error
 	case from == "newest" || get("from") == "":
 		from, m.backward = "end", true
 	}
-	m.From, err = parsePosition(from, get("at"), t.Partitions)
-	return m, err
+	if from != "time" {
+		m.From, err = parsePosition(from, get("at"), t.Partitions)
+		return m, err
+	}
+
+	ms, err := units.ParseTime(get("at"), time.Now())
+	if err != nil {
+		return m, invalid("the time %v", err)
+	}
+	m.From = messages.AtTime(ms)
+	m.time = &ms
+	return m, nil
 }
 
 func parseFilter(q *request) (f messages.Filter, err error) {
@@ -125,12 +136,6 @@ func parsePosition(from, at string, partitions int32) (p messages.Position, err 
 			return p, invalid("the offset must be a whole number, 0 or more")
 		}
 		return messages.AtOffset(offset), nil
-	case from == "time":
-		ms, err := units.ParseTime(at, time.Now())
-		if err != nil {
-			return p, invalid("the time %v", err)
-		}
-		return messages.AtTime(ms), nil
 	case from == "cursor" && strings.Count(at, ".") >= int(partitions):
 		return p, invalid("the cursor has more partitions than the topic")
 	case from == "cursor":

@@ -417,6 +417,7 @@ components:
     KeyRecords:
       properties:
         records: {description: 'One for each key, in order; null if it has no record.', items: {$ref: '#/components/schemas/KeyRecord'}, type: array}
+        warning: {description: A key without a record does not match the topic's key schema., type: string}
       type: object
     KeysRequest:
       properties:
@@ -710,6 +711,7 @@ components:
         older: {description: 'Continues with earlier records, with from=newest. Absent if there are none.', type: string}
         scanned: {format: int64, type: integer}
         scanned_bytes: {format: int64, type: integer}
+        time: {description: 'With from=time, what at means, in Unix milliseconds.', format: int64, nullable: true, type: integer}
       type: object
     RecordPosition:
       properties:
@@ -742,15 +744,16 @@ components:
       properties:
         execute: {type: boolean}
         offsets: {description: 'A preview''s offsets, instead of a strategy.', items: {$ref: '#/components/schemas/GroupsNewOffset'}, type: array}
-        partition: {nullable: true, type: integer}
+        partition: {description: 'By default, all. A shift of all topics leaves out the partitions without a commit.', nullable: true, type: integer}
         strategy: {description: 'to-earliest, to-latest, to-offset, to-datetime or shift-by.', type: string}
-        topic: {description: 'By default, all that the group has committed.', type: string}
+        topic: {description: 'By default, all in which the group has committed.', type: string}
         value: {description: 'The offset, time or shift.', type: string}
       type: object
     ResetResult:
       properties:
         executed: {type: boolean}
         offsets: {items: {$ref: '#/components/schemas/GroupsNewOffset'}, type: array}
+        time: {description: 'What the value of to-datetime means, in Unix milliseconds.', format: int64, nullable: true, type: integer}
       type: object
     ResultColumn:
       properties:
@@ -977,8 +980,10 @@ components:
         compact: {type: boolean}
         layout: {type: string}
         overflowed: {description: The topic was tiered because Redis ran short of memory., type: boolean}
-        retention_ms: {format: int64, type: integer}
+        retention_bytes: {description: The same for the size of each partition., format: int64, type: integer}
+        retention_ms: {description: 'The limit that applies to the log. -1 if none does, as in a topic that is only compacted.', format: int64, type: integer}
         storage_compression: {type: string}
+        table_retention_ms: {description: Only for a table that keeps rows after they have left the log., format: int64, nullable: true, type: integer}
       type: object
     TopicSchemas:
       properties:
@@ -1031,6 +1036,7 @@ components:
     TopicsSetting:
       properties:
         name: {type: string}
+        no_effect: {description: Why this retention does not apply., type: string}
         source: {type: string}
         value: {type: string}
       type: object
@@ -1039,6 +1045,7 @@ components:
         dry_run: {type: boolean}
         partitions: {items: {$ref: '#/components/schemas/TopicsTrimmedPartition'}, type: array}
         table_history: {allOf: [{$ref: '#/components/schemas/TopicsHistoryLoss'}], description: The rows below the log start that are deleted.}
+        time: {description: 'Of a trim by time, in Unix milliseconds.', format: int64, nullable: true, type: integer}
         topic: {type: string}
         warning: {type: string}
       type: object
@@ -1720,7 +1727,7 @@ paths:
       parameters:
         - {in: path, name: topic, required: true, schema: {type: string}}
         - {in: path, name: key, required: true, schema: {type: string}}
-        - {description: '`base64`, `hex`, `json` for a key that has a schema or, for text, absent.', in: query, name: encoding, schema: {type: string}}
+        - {description: '`base64`, `hex`, `json` for a key that has a schema or, for text, absent. Text that has no record is also sought with the topic''s key schema.', in: query, name: encoding, schema: {type: string}}
         - {description: 'The key if the path has `-`, for keys such as `..` and the empty one.', in: query, name: key, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/KeyRecord'}}}, description: The result.}

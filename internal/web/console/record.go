@@ -101,6 +101,10 @@ func produceAgain(q *request, to produceAgainRequest) (p recordPosition, err err
 	if err != nil {
 		return p, err
 	}
+	if t.Config.Compact && original.Key == nil {
+		return p, errNoKey(t)
+	}
+
 	r := &kgo.Record{Topic: t.Name, Partition: messages.AnyPartition, Key: original.Key, Value: original.Value,
 		Headers: original.Headers}
 	if to.Partition != nil {
@@ -114,7 +118,7 @@ func produceAgain(q *request, to produceAgainRequest) (p recordPosition, err err
 		return p, err
 	}
 	if err := q.write(r); err != nil {
-		return p, err
+		return p, explainRefusal(t, err)
 	}
 
 	warnings = append(warnings, q.unencodedParts(t, r)...)

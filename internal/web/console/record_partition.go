@@ -28,7 +28,7 @@ func (q *request) placeByKey(t *metadata.Topic, r *kgo.Record) (warnings []strin
 	})
 	for _, tombstone := range router.Route(r) {
 		if err := messages.Send(q.ctx, q.kafka, tombstone); err != nil {
-			return nil, err
+			return nil, explainRefusal(t, err)
 		}
 		warnings = append(warnings, fmt.Sprintf("the key was also deleted from partition %d", tombstone.Partition))
 	}

@@ -7,7 +7,7 @@
  *   value: string | null, value_encoding?: string, headers: Header[], size: number, truncated?: boolean,
  *   key_decoded?: Decoded, value_decoded?: Decoded, fields?: FieldValue[]}} Message
  * @typedef {{matched: number, scanned: number, at_end: boolean}} Progress
- * @typedef {{record?: Message, progress?: Progress, done?: Progress & {cursor: string, older?: string},
+ * @typedef {{record?: Message, progress?: Progress, done?: Progress & {cursor: string, older?: string, time?: Int64},
  *   error?: {code: number, message: string}}} ReadEvent
  */
 

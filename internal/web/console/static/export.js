@@ -1,10 +1,11 @@
-// Exports the matches of a search. The browser collects them page by page, so the broker's limits for one read apply.
+// Exports one record, or the matches of a search. The browser collects them page by page, so the broker's limits for one read apply.
 import { explain, read, wholeRecord } from "./api.js";
 import { keyNumber } from "./bytes.js";
 import { count, fieldsOf, find } from "./dom.js";
 
 /** @import {Decoded, Message} from "./api.js" */
 /** @typedef {{head: string, line: (m: Message) => string}} Format */
+/** @typedef {Record<string, string> | Message[]} Source a search, or whole records */
 
 const maxMiB = 256;
 const pageSize = 500;
@@ -80,18 +81,19 @@ async function* matches(query, limit, onProgress, signal) {
 
 /**
  * Saves a file with the oldest record first. After a failure it saves the records that it has.
- * @param {Record<string, string>} query
+ * @param {Source} source
  * @param {Record<string, string>} options
  * @param {(text: string) => void} report
  * @param {AbortSignal} signal
  */
-async function exportRecords(query, { topic, format, limit }, report, signal) {
+async function exportRecords(source, { topic, format, limit }, report, signal) {
   /** @type {string[]} */
   const lines = [];
   let [length, problem] = [0, ""];
   const onProgress = (scanned = 0) => report(`Found ${count(lines.length)} of ${count(scanned)} scanned…`);
+  const isSearch = !Array.isArray(source);
   try {
-    for await (const m of matches(query, Number(limit), onProgress, signal)) {
+    for await (const m of isSearch ? matches(source, Number(limit), onProgress, signal) : source) {
       const line = formats[format].line(m);
       length += line.length;
       if (length > maxMiB << 20) throw new Error(`An export ends at ${maxMiB} MiB: use korvet consume for more.`);
@@ -102,18 +104,18 @@ async function exportRecords(query, { topic, format, limit }, report, signal) {
     problem = explain(error);
   }
   if (lines.length === 0) return report("No records match.");
-  if (query.from === "newest") lines.reverse();
+  if (isSearch && source.from === "newest") lines.reverse();
   save(`${topic}${problem ? "-incomplete" : ""}.${format}`, [formats[format].head, ...lines]);
-  const limited = lines.length === Number(limit) ? " That is the limit, so more may match." : "";
+  const limited = isSearch && lines.length === Number(limit) ? " That is the limit, so more may match." : "";
   report(`Exported ${count(lines.length)} ${lines.length === 1 ? "record" : "records"}.${limited}`);
   if (problem) throw new Error(`The file is incomplete. ${problem}`);
 }
 
 /**
  * Opens the dialog. Closing it cancels the export.
- * @param {Record<string, string>} query
+ * @param {Source} source
  */
-export function openExport(query) {
+export function openExport(source) {
   const [dialog, form] = [find("#export", HTMLDialogElement), find("#export form", HTMLFormElement)];
   const [status, failure] = [find("[role=status]", HTMLElement, form), find(".error", HTMLElement, form)];
   const open = new AbortController();
@@ -125,12 +127,14 @@ export function openExport(query) {
     form.ariaBusy = "true";
     failure.textContent = "";
     report("Reading…");
-    await exportRecords(query, fieldsOf(form), report, open.signal).catch((error) => {
+    await exportRecords(source, fieldsOf(form), report, open.signal).catch((error) => {
       if (status.textContent.endsWith("…")) report();
       if (!open.signal.aborted) failure.textContent = explain(error);
     });
     form.ariaBusy = null;
   };
   status.textContent = failure.textContent = "";
+  find("#export-search", HTMLElement).hidden = Array.isArray(source);
+  find("#export-record", HTMLElement).hidden = !Array.isArray(source);
   dialog.showModal();
 }

@@ -1,11 +1,13 @@
 // The page of messages: search, continuation, live tail and look-up by key.
-import { call, explain, isTemporary, pagePath, parse, read, sleep } from "./api.js";
+import { explain, isTemporary, read, sleep } from "./api.js";
 import { fitColumns, suggestFields } from "./columns.js";
-import { count, fieldsOf, fill, find, setQuery } from "./dom.js";
+import { count, fieldsOf, fill, find, formatTime, setQuery } from "./dom.js";
 import { openExport } from "./export.js";
+import { loadLinked, lookUp } from "./one_record.js";
 import { messageOf, recordRow, redraw } from "./record.js";
 
 /** @import {Message} from "./api.js" */
+/** @import {Picked} from "./one_record.js" */
 
 const maxRows = 500;
 const form = find("#query", HTMLFormElement);
@@ -13,6 +15,8 @@ const part = (id = "") => find(`#${id}`, HTMLElement);
 const records = part("records");
 const status = part("status");
 let running = new AbortController();
+/** @type {Message[] | null} What a look-up or a link has found, if the list shows that instead of a search. */
+let picked = null;
 
 /** Returns the form as parameters of a read. */
 function queryOf() {
@@ -28,6 +32,7 @@ async function start(task) {
   running.abort();
   running = new AbortController();
   const { signal } = running;
+  picked = null;
   part("failure").textContent = "";
   part("more").hidden = part("none").hidden = true;
   part("stop").hidden = false;
@@ -78,7 +83,8 @@ function search(query, scanned) {
     const shown = records.childElementCount;
     const filtered = query.key || query.value || query.header || query.filter ? ` of ${count(earlier + done.scanned)} scanned` : "";
     const end = backward ? " Nothing older remains." : " End of the log.";
-    status.textContent = `${shown} shown${filtered}, ${backward ? "newest" : "oldest"} first.${done.at_end ? end : ""}`;
+    const since = done.time === undefined ? "" : `, from ${formatTime(done.time)}`;
+    status.textContent = `${shown} shown${filtered}, ${backward ? "newest" : "oldest"} first${since}.${done.at_end ? end : ""}`;
     part("none").hidden = shown > 0 || !done.at_end;
     const next = done.older ? { from: "newest", at: done.older } : { from: "cursor", at: done.cursor };
     part("more").hidden = done.at_end;
@@ -152,31 +158,29 @@ async function tail(signal) {
 }
 
 /**
- * Shows the latest record of a key.
- * @param {Record<string, string>} fields
- * @param {AbortSignal} signal
+ * Shows one record, or none, in place of a search. The form of the search stays as it is.
+ * @param {(signal: AbortSignal) => Promise<Picked>} load
  */
-async function lookUp({ key, encoding }, signal) {
-  records.replaceChildren();
-  const response = await call("POST", pagePath.replace(/messages$/, "keys"), { keys: [key], encoding }, signal);
-  /** @type {(Message & {other_partitions?: number[]}) | null} */
-  const record = parse(await response.text()).records[0];
-  if (!record) {
-    status.textContent = "The key has no record, or its latest is a tombstone.";
-    return;
-  }
+function pick(load) {
+  return start(async (signal) => {
+    records.replaceChildren();
+    picked = [];
+    const { record, description } = await load(signal);
+    signal.throwIfAborted();
 
-  const others = record.other_partitions ? ` It has older ones in partition ${record.other_partitions.join(", ")}.` : "";
-  status.textContent = `The latest committed record of the key.${others}`;
-  fitColumns(record);
-  records.append(Object.assign(recordRow(record), { open: true }));
+    status.textContent = description;
+    if (!record) return;
+    picked = [record];
+    fitColumns(record);
+    records.append(Object.assign(recordRow(record), { open: true }));
+  });
 }
 
 const lookupForm = document.querySelector("#lookup");
 if (lookupForm instanceof HTMLFormElement) {
   lookupForm.onsubmit = (event) => {
     event.preventDefault();
-    start((signal) => lookUp(fieldsOf(lookupForm), signal));
+    pick((signal) => lookUp(fieldsOf(lookupForm), signal));
   };
 }
 
@@ -190,7 +194,10 @@ part("numbers").onchange = () => {
   setQuery(fieldsOf(form));
   [...records.children].forEach(redraw);
 };
-part("open-export").onclick = () => form.reportValidity() && openExport({ ...queryOf(), fields: "" });
+part("open-export").onclick = () => {
+  if (picked) openExport(picked);
+  else if (form.reportValidity()) openExport({ ...queryOf(), fields: "" });
+};
 part("open-syntax").onclick = () => find("#syntax", HTMLDialogElement).showModal();
 part("spread").onclick = async () => {
   try {
@@ -204,5 +211,7 @@ part("spread").onclick = async () => {
 part("tail").onclick = () => start(tail);
 part("stop").onclick = () => running.abort();
 
-fill(form, Object.fromEntries(new URLSearchParams(location.search)));
-search(queryOf());
+const { record: linked, ...fields } = Object.fromEntries(new URLSearchParams(location.search));
+fill(form, fields);
+if (linked) pick((signal) => loadLinked(linked, signal));
+else search(queryOf());

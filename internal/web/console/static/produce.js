@@ -1,5 +1,5 @@
 // The forms that write and delete a topic's records.
-import { call, goTo, parse, urlOf } from "./api.js";
+import { call, goTo, pagePath, parse, urlOf } from "./api.js";
 import { element, find, optionalNumber, pairs } from "./dom.js";
 
 /** @typedef {{topic: string, partition: number, offset: import("./api.js").Int64}} Position */
@@ -25,7 +25,7 @@ function headersOf(text) {
 }
 
 /** @param {Position} position */
-const linkTo = ({ topic, partition, offset }) => `/topics/${topic}/messages?partition=${partition}&from=offset&at=${offset}`;
+const linkTo = ({ topic, partition, offset }) => `/topics/${topic}/messages?record=${partition}/${offset}`;
 
 /**
  * Stays on the page, because the next one would not have the warning.
@@ -73,6 +73,6 @@ export const recordForms = {
   async emptyTopic(path, { topic }) {
     if (path !== `/topics/${topic.trim()}/messages`) throw new Error("The name does not match.");
     await call("DELETE", path);
-    location.reload();
+    goTo(pagePath); // The query may name a record that is gone.
   },
 };

@@ -32,9 +32,8 @@ export function copyButton(label, m, textOf) {
 /** @param {Message} m */
 export function recordActions(m) {
   const link = (text = "", properties = {}) => Object.assign(element("a", "", text), properties);
-  const query = new URLSearchParams({ partition: `${m.partition}`, from: "offset", at: `${m.offset}` });
-  for (const name of ["uncommitted", "numbers"]) if (document.querySelector(`#${name}:checked`)) query.set(name, "true");
   const record = `${m.partition}/${m.offset}`;
+  const query = `record=${record}${document.querySelector("#numbers:checked") ? "&numbers=true" : ""}`;
   const actions = element("p", "block record-actions", link("Link to this record", { href: `?${query}` }));
   actions.append(copyButton("Copy as JSON", m, (whole) => jsonLine(whole).trimEnd()));
   if (m.value) actions.append(link("Download the value", { href: urlOf(`/api/v1${pagePath}/${record}`), download: "" }));

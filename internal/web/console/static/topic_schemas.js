@@ -18,7 +18,8 @@ export async function openProduce(topic) {
     const { key, value } = await schemasOf(topic);
     unencoded.textContent = value ? `Consumers expect the schema of ${value.subject}. This format does not encode the value with it.` : "";
     const keyLine = key?.template.replace(/\n */g, "");
-    openDialog("produce", { key: keyLine, keySubject: key?.subject, value: value?.template, encoding: value && "schema" });
+    const subjects = { keySubject: key?.subject, subject: value?.subject };
+    openDialog("produce", { ...subjects, key: keyLine, value: value?.template, encoding: value && "schema" });
     const text = find("#produce [name=value]", HTMLTextAreaElement);
     text.setSelectionRange(0, 0);
     text.scrollTop = 0;

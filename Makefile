@@ -45,7 +45,7 @@ docs: build ## write the manual as a static site in bin/site
 	bin/korvet docs --site bin/site
 
 .PHONY: editor
-editor: ## rebuild the console's bundle of CodeMirror, which is committed (needs npm)
+editor: ## rebuild the bundles of CodeMirror and MiniSearch, which are committed (needs npm)
 	cd internal/web/console/editor && npm ci --ignore-scripts --no-audit --no-fund && node build.js
 
 .PHONY: goflags

@@ -27,7 +27,7 @@ licenses() {
     printf '\n======== %s\n\n' "$module"
     find "$dir/" -maxdepth 1 -type f \( -iname '*licen[cs]e*' -o -iname 'notice*' -o -iname 'copying*' \) ! -name '.*' ! -name '*.go' -exec cat {} +
   done
-  cat internal/web/console/static/codemirror.licenses.txt
+  cat internal/web/console/static/codemirror.licenses.txt internal/web/docsite/static/minisearch.licenses.txt
 }
 
 rm -rf dist

@@ -179,12 +179,16 @@ func TestASectionEndsAtTheNextHeadingOfItsLevel(t *testing.T) {
 	}
 }
 
-func TestSearchPutsHeadingsAndPagesForUsersFirst(t *testing.T) {
+func TestSearchRanksByWordsHeadingsAndReaders(t *testing.T) {
 	m := sample(t)
 	for query, want := range map[string][]string{
-		"CRON":            {"guides/topics#cron-jobs", "guides/backup#every-night-at-3", "adr/cron"},
-		"overdue max-age": {"guides/backup#korvet.backup.max-age"},
-		"cron overdue":    nil,
+		"CRON":                   {"adr/cron", "guides/topics#cron-jobs", "guides/backup#every-night-at-3"},
+		"start":                  {"start", "adr/start"},
+		"overdue max-age":        {"guides/backup#korvet.backup.max-age"},
+		"when are copies xyzzy?": {"guides/backup", "guides/backup#korvet.backup.max-age"},
+		"overd":                  {"guides/backup#korvet.backup.max-age"},
+		"xyzzy":                  nil,
+		"(":                      nil,
 	} {
 		var got []string
 		for _, found := range m.Search(query) {

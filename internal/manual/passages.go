@@ -46,8 +46,13 @@ func (p *Page) passages() []Passage {
 			for row := range Children(block) {
 				if ID(row) == "" {
 					add(row)
-				} else {
-					rows = append(rows, p.rowPassage(row))
+					continue
+				}
+
+				// The commands of one page repeat their flags, which would fill the results.
+				passage := p.rowPassage(row)
+				if !slices.ContainsFunc(rows, func(r Passage) bool { return r.Heading == passage.Heading && r.Text == passage.Text }) {
+					rows = append(rows, passage)
 				}
 			}
 		default:

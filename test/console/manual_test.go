@@ -39,8 +39,13 @@ func searchManual(b tab) {
 		b.see(".results [role=status]", query)
 	}
 
-	search("<img src=x> (")
+	search("<zzxq qqxz=xxqz> (")
 	b.see(".results [role=status]", "No results")
+
+	search("<img src=x> fencing")
+	if b.MustHas(".results img") {
+		b.t.Error("the query has become HTML")
+	}
 
 	search("fencing")
 	b.see(".results small", "adr/fencing")

@@ -42,6 +42,7 @@ the text is wrapped and shown by $PAGER, or else by less. In a pipe or a file it
 		Example: `  korvet docs getting-started
   korvet docs guides/backup#every-night
   korvet docs --search korvet.redis.uri
+  korvet docs --search keep rows for a year
   korvet docs --open
   korvet docs --site /var/www/korvet`,
 		ValidArgsFunction: completeName,
@@ -58,7 +59,7 @@ the text is wrapped and shown by $PAGER, or else by less. In a pipe or a file it
 		},
 	}
 
-	cmd.Flags().StringVar(&f.search, "search", "", "list the sections that have all of these `words`")
+	cmd.Flags().StringVar(&f.search, "search", "", "list the sections that best match these `words`")
 	cmd.Flags().BoolVar(&f.open, "open", false, "serve the manual on a free port of this machine until Ctrl-C, and open $BROWSER or the default browser")
 	cmd.Flags().StringVar(&f.site, "site", "", "write the manual to this `directory` as a static web site")
 	return cmd
@@ -107,12 +108,12 @@ func (f *flags) run(ctx context.Context, e *process.Env, m *manual.Manual, argum
 func search(e *process.Env, m *manual.Manual, query string) error {
 	found := m.Search(query)
 	if len(found) == 0 {
-		return fmt.Errorf("no section of the manual has all words of %q", query)
+		return fmt.Errorf("no section of the manual has any word of %q", query)
 	}
 
-	text := terminal.Results(found[:min(len(found), maxResults)], query, width(e))
+	text := terminal.Results(found[:min(len(found), maxResults)], width(e))
 	if len(found) > maxResults {
-		text += fmt.Sprintf("\nThese are the first %d of %d results. Add a word to get fewer.\n", maxResults, len(found))
+		text += fmt.Sprintf("\nThese are the best %d of %d results.\n", maxResults, len(found))
 	}
 	return show(e, text)
 }

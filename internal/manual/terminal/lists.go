@@ -39,9 +39,9 @@ func label(entry manual.Entry) string {
 }
 
 // Results lists the passages that a query has found, each with its command and an excerpt.
-func Results(passages []manual.Passage, query string, width int) string {
+func Results(hits []manual.Hit, width int) string {
 	var lines []string
-	for _, passage := range passages {
+	for _, passage := range hits {
 		title := passage.Page.Title
 		if passage.Anchor != "" {
 			title += ": " + passage.Heading
@@ -52,18 +52,19 @@ func Results(passages []manual.Passage, query string, width int) string {
 		}
 		lines = append(lines, passage.Page.Command(passage.Anchor))
 		lines = append(lines, indent(wrap(title, width-4), "    ", "    ")...)
-		lines = append(lines, indent(wrap(excerpt(passage.Text, query), width-4), "    ", "    ")...)
+		lines = append(lines, indent(wrap(excerpt(passage.Text, passage.Terms), width-4), "    ", "    ")...)
 	}
 	return join(lines)
 }
 
-// excerpt returns the words around the first one that matches the query, or else the beginning of the text.
-func excerpt(text, query string) string {
+// excerpt returns the words around the first one that has one of the terms, or else the beginning of the text.
+func excerpt(text string, terms []string) string {
 	const before, length = 6, 24
 
-	words, wanted := strings.Fields(text), strings.Fields(strings.ToLower(query))
+	stems := manual.Stems{}
+	words := strings.Fields(text)
 	match := slices.IndexFunc(words, func(word string) bool {
-		return slices.ContainsFunc(wanted, func(w string) bool { return strings.Contains(strings.ToLower(word), w) })
+		return slices.ContainsFunc(stems.Terms(word), func(term string) bool { return slices.Contains(terms, term) })
 	})
 	start := max(0, match-before)
 	end := min(len(words), start+length)

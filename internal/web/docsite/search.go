@@ -3,35 +3,37 @@ package docsite
 import (
 	"encoding/json"
 	"fmt"
+
+	"github.com/korvet-io/korvet/internal/manual"
 )
 
-// indexedPassage is the type Passage of static/search.js.
+// searchData and indexedPassage are the types Data and Passage of static/search_rank.js.
+type searchData struct {
+	Ranking  manual.Ranking   `json:"ranking"`
+	Passages []indexedPassage `json:"passages"`
+}
+
 type indexedPassage struct {
-	URL      string `json:"url"`
-	Page     string `json:"page"`
-	Name     string `json:"name"`
-	Heading  string `json:"heading"`
-	Text     string `json:"text"`
-	Row      bool   `json:"row,omitempty"`
-	Internal bool   `json:"internal,omitempty"`
+	URL    string            `json:"url"`
+	Title  string            `json:"title"` // of its page
+	Name   string            `json:"name"`
+	Fields map[string]string `json:"fields"`
+	Weight float64           `json:"weight"`
 }
 
 // searchIndex returns all of the manual's text for static/search.js. It is a script rather than JSON, because a page
 // that was opened as a file may load scripts, but cannot fetch anything.
 func (s *site) searchIndex() ([]byte, error) {
-	var index []indexedPassage
+	data := searchData{Ranking: manual.DefaultRanking()}
 	for _, p := range s.manual.Passages() {
 		url := s.address(p.Page)
 		if p.Anchor != "" {
 			url += "#" + p.Anchor
 		}
-		index = append(index, indexedPassage{
-			URL: url, Page: p.Page.Title, Name: p.Page.Name, Heading: p.Heading, Text: p.Text,
-			Row: p.IsRow, Internal: p.Page.IsInternal(),
-		})
+		data.Passages = append(data.Passages, indexedPassage{url, p.Page.Title, p.Page.Name, p.Fields(), p.Weight()})
 	}
 
-	encoded, err := json.Marshal(index)
+	encoded, err := json.Marshal(data)
 	if err != nil {
 		return nil, fmt.Errorf("encode the search index: %w", err)
 	}

@@ -48,7 +48,8 @@ func newSite(m *manual.Manual, o options) (*site, error) {
 	s.files["static/search_index.js"] = sync.OnceValues(s.searchIndex)
 
 	s.addFiles(m.Files, m.Images...)
-	s.addFiles(files, "static/manual.css", "static/manual.js", "static/search.js")
+	s.addFiles(files, "static/manual.css", "static/manual.js", "static/search.js", "static/search_rank.js",
+		"static/minisearch.js", "static/minisearch.licenses.txt")
 	s.addFiles(console.Files(), "static/base.css", "static/logo.svg", "static/theme.js")
 	return s, nil
 }

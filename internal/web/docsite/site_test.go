@@ -67,13 +67,14 @@ func TestEveryLinkAnchorAndImageResolves(t *testing.T) {
 	}
 }
 
-func indexOf(t *testing.T, s *site) (index []indexedPassage) {
+func indexOf(t *testing.T, s *site) []indexedPassage {
 	t.Helper()
+	var index searchData
 	_, list, _ := strings.Cut(string(must(s.searchIndex())(t)), "detail: ")
-	if err := json.NewDecoder(strings.NewReader(list)).Decode(&index); err != nil || len(index) == 0 {
-		t.Fatalf("the index has %d passages: %v", len(index), err)
+	if err := json.NewDecoder(strings.NewReader(list)).Decode(&index); err != nil || len(index.Passages) == 0 {
+		t.Fatalf("the index has %d passages: %v", len(index.Passages), err)
 	}
-	return index
+	return index.Passages
 }
 
 func TestMarkdownBecomesSafeHTML(t *testing.T) {

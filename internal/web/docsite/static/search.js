@@ -1,10 +1,5 @@
 // Searches the manual in the browser, so that a static site has search too.
 {
-  /**
-   * A section, or a table's row about a name such as a setting. The fields are those of indexedPassage in search.go.
-   * @typedef {{url: string, page: string, name: string, heading: string, text: string, row?: boolean, internal?: boolean}} Passage
-   */
-
   const maxResults = 30;
   const excerptLength = 170;
 
@@ -15,105 +10,78 @@
   const summary = /** @type {HTMLElement} */ (panel.querySelector("[role=status]"));
   const list = /** @type {HTMLElement} */ (panel.querySelector("ol"));
 
-  /** @type {Promise<Passage[]> | undefined} */
+  /** @type {Promise<PassageIndex> | undefined} */
   let index;
 
-  /** Loads the index at its first use. After a failure, the next call tries again. */
-  const loadIndex = () => {
-    index ??= new Promise((resolve, reject) => {
-      const script = document.createElement("script");
-      script.src = `${siteTop}static/search_index.js`;
-      script.addEventListener("error", () => {
-        index = undefined;
-        reject(new Error("the index did not load"));
-      });
-      document.addEventListener("passages", (event) => resolve(/** @type {CustomEvent<Passage[]>} */ (event).detail));
+  /** @param {string} name */
+  const loadScript = (name) =>
+    new Promise((resolve, reject) => {
+      const script = Object.assign(document.createElement("script"), { src: `${siteTop}static/${name}` });
+      script.addEventListener("load", resolve);
+      script.addEventListener("error", () => reject(new Error("the index did not load")));
       document.head.append(script);
+    });
+
+  const buildIndex = async () => {
+    /** @type {Promise<Data>} */
+    const data = new Promise((resolve) => {
+      document.addEventListener("passages", (event) => resolve(/** @type {CustomEvent<Data>} */ (event).detail));
+    });
+    await Promise.all([loadScript("minisearch.js"), loadScript("search_index.js")]);
+    return new PassageIndex(await data);
+  };
+
+  /** Builds the index at its first use. After a failure, the next call tries again. */
+  const loadIndex = () => {
+    index ??= buildIndex().catch((error) => {
+      index = undefined;
+      throw error;
     });
     return index;
   };
 
-  /**
-   * Returns 1 if a word of the text begins with the term, less if the term is inside a word, and 0 if it is missing.
-   * @param {string} text in lower case
-   * @param {string} term
-   */
-  const strength = (text, term) => {
-    let found = 0;
-    for (let at = text.indexOf(term); at >= 0; at = text.indexOf(term, at + 1)) {
-      if (at === 0 || !/[a-z0-9]/.test(text[at - 1])) return 1;
-      found = 0.3;
-    }
-    return found;
-  };
+  /** Splits a text so that the pieces with odd indexes are its names, such as korvet.redis.uri. */
+  const names = /([a-z0-9]+(?:[._-][a-z0-9]+)*)/i;
 
   /**
-   * Returns how well a passage matches, or 0 unless it has every term.
-   * @param {Passage} passage
-   * @param {string[]} terms in lower case
-   */
-  const score = (passage, terms) => {
-    const isPage = !passage.url.includes("#");
-    const page = `${passage.page} ${passage.name.split("/").at(-1)}`.toLowerCase();
-    const heading = isPage ? page : passage.heading.toLowerCase();
-    const text = passage.text.toLowerCase();
-    const headingWeight = isPage ? 12 : passage.row ? 5 : 8;
-
-    let total = 0;
-    let hasOwnMatch = false;
-    for (const term of terms) {
-      const repeats = Math.min(text.split(term).length - 1, 5);
-      const own = headingWeight * strength(heading, term) + strength(text, term) * (1 + repeats / 5);
-      const inherited = 2 * strength(page, term);
-      if (own + inherited === 0) return 0;
-
-      hasOwnMatch ||= own > 0;
-      total += own + inherited;
-    }
-    if (!hasOwnMatch) return 0; // Otherwise a page's title would find each of its sections.
-
-    const phrase = terms.join(" ");
-    if (passage.heading.toLowerCase() === phrase) total += headingWeight;
-    if (terms.length > 1 && `${heading} ${text}`.includes(phrase)) total += 4;
-    return passage.internal ? total / 4 : total;
-  };
-
-  /**
-   * Returns the part of a text around the first term that it has.
+   * Returns the part of a text around its first match.
    * @param {string} text
-   * @param {RegExp} pattern matches any term
+   * @param {(name: string) => boolean} matches
    */
-  const excerpt = (text, pattern) => {
-    const match = text.search(pattern);
+  const excerpt = (text, matches) => {
+    const pieces = text.split(names);
+    const match = pieces.slice(0, Math.max(0, pieces.findIndex(matches))).join("").length;
     const start = match < excerptLength / 2 ? 0 : text.lastIndexOf(" ", match - 40) + 1;
     const end = text.indexOf(" ", start + excerptLength);
     return (start > 0 ? "… " : "") + (end < 0 ? text.slice(start) : `${text.slice(start, end)} …`);
   };
 
   /**
-   * Returns an element with a text in which the terms are marked. The text is never read as HTML.
+   * Returns an element with a text in which the matches are marked. The text is never read as HTML.
    * @param {string} tag
    * @param {string} text
-   * @param {RegExp} pattern matches any term, in one group
+   * @param {(name: string) => boolean} matches
    */
-  const marked = (tag, text, pattern) => {
+  const marked = (tag, text, matches) => {
     const element = document.createElement(tag);
-    for (const [i, piece] of text.split(pattern).entries()) {
-      element.append(i % 2 === 0 ? piece : Object.assign(document.createElement("mark"), { textContent: piece }));
+    for (const piece of text.split(names)) {
+      element.append(matches(piece) ? Object.assign(document.createElement("mark"), { textContent: piece }) : piece);
     }
     return element;
   };
 
   /**
-   * @param {Passage} passage
-   * @param {RegExp} pattern matches any term, in one group
+   * @param {Hit} hit
+   * @param {PassageIndex} passages
    */
-  const resultItem = (passage, pattern) => {
+  const resultItem = ({ passage, terms }, passages) => {
+    /** @param {string} name */
+    const matches = (name) => passages.termsOf(name).some((term) => terms.includes(term));
     const link = Object.assign(document.createElement("a"), { href: siteTop + passage.url });
     link.append(
-      marked("strong", passage.heading, pattern),
-      Object.assign(document.createElement("small"), { textContent: `${passage.page} · ${passage.name}` }),
-      marked("span", excerpt(passage.text, pattern), pattern),
+      marked("strong", passage.fields.heading, matches),
+      Object.assign(document.createElement("small"), { textContent: `${passage.title} · ${passage.name}` }),
+      marked("span", excerpt(passage.fields.text, matches), matches),
     );
 
     const item = document.createElement("li");
@@ -121,17 +89,11 @@
     return item;
   };
 
-  /** @param {Passage[]} passages */
+  /** @param {PassageIndex} passages */
   const showResults = (passages) => {
     const query = input.value.trim();
-    const terms = query.toLowerCase().match(/[^\s"'`]+/g) ?? [];
-    const found = passages
-      .map((passage) => ({ passage, points: score(passage, terms) }))
-      .filter(({ points }) => points > 0)
-      .sort((a, b) => b.points - a.points);
-
-    const pattern = new RegExp(`(${terms.map((term) => term.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|")})`, "i");
-    list.replaceChildren(...found.slice(0, maxResults).map(({ passage }) => resultItem(passage, pattern)));
+    const found = passages.search(query);
+    list.replaceChildren(...found.slice(0, maxResults).map((hit) => resultItem(hit, passages)));
 
     const count = found.length > maxResults ? `The best ${maxResults} of ${found.length}` : found.length || "No";
     summary.textContent = `${count} ${found.length === 1 ? "result" : "results"} for “${query}”`;

@@ -15,12 +15,12 @@ func TestCSVKeepsNumbersNullsAndText(t *testing.T) {
 	}
 
 	var plain, sheet strings.Builder
-	want := "n,=text,\"a,b\",f\n" + `-9007199254740993.10,-1,"[""1""]",-Infinity` + "\n,\"\",,-0.5\n,\"null\n\",,\n"
+	want := "n,=text,\"a,b\",f\n" + `-9007199254740993.10,-1,[1],-Infinity` + "\n,\"\",,-0.5\n,\"null\n\",,\n"
 	if err := table.WriteCSV(&plain); err != nil || plain.String() != want {
 		t.Errorf("got %q, %v, want %q", plain.String(), err, want)
 	}
 
-	want = "\ufeff" + `"n","'=text","a,b","f"` + "\r\n" + `-9007199254740993.10,"'-1","[""1""]","'-Infinity"` +
+	want = "\ufeff" + `"n","'=text","a,b","f"` + "\r\n" + `-9007199254740993.10,"'-1","[1]","'-Infinity"` +
 		"\r\n,\"\",,-0.5\r\n,\"null\n\",,\r\n"
 	if err := table.WriteSpreadsheet(&sheet); err != nil || sheet.String() != want {
 		t.Errorf("got %q, %v, want %q", sheet.String(), err, want)

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/korvet-io/korvet/internal/query/sqltype"
 )
 
 // Table is the result of a query.
@@ -63,12 +65,17 @@ func (c Cell) Text() string {
 
 func (c Cell) isString() bool { return c.JSON[0] == '"' }
 
-// Cells yields each row with a cell for each column. It reuses the slice.
+// Cells yields each row with a cell for each column, in which the numbers within lists, maps and structs have no quotes.
+// It reuses the slice.
 func (t *Table) Cells() iter.Seq[[]Cell] {
 	return func(yield func([]Cell) bool) {
 		cells := make([]Cell, len(t.Columns))
+		nested := map[int]sqltype.Type{} // the columns whose numbers are to be unquoted
 		for i, column := range t.Columns {
 			cells[i].IsNumber = column.IsNumber()
+			if parsed := sqltype.Parse(column.Type); parsed.HasQuotedNumbers() {
+				nested[i] = parsed
+			}
 		}
 
 		for _, row := range t.Rows {
@@ -80,6 +87,10 @@ func (t *Table) Cells() iter.Seq[[]Cell] {
 					cells[i].JSON = values[i]
 				}
 			}
+			for i, parsed := range nested {
+				cells[i].JSON = parsed.UnquoteNumbers(cells[i].JSON)
+			}
+
 			if !yield(cells) {
 				return
 			}

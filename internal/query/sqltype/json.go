@@ -38,8 +38,13 @@ func (t Type) toJSON(value string, scalar scalarForm) string {
 	return strings.ReplaceAll(scalar(t.Name), "@", value)
 }
 
-// ToText returns an expression for a value's cell in CSV, which is its JSON without the quotes of a string.
+// ToText returns an expression for a value's cell in CSV, which is its JSON without the quotes of a string, and without
+// those of the numbers within it.
 func (t Type) ToText(value string) string {
+	if t.HasQuotedNumbers() {
+		return t.toExactText(value)
+	}
+
 	switch t.Name {
 	case "LIST", "MAP", "STRUCT", "FLOAT", "DOUBLE", "BLOB":
 		return "json_array(" + t.ToJSON(value) + ")->>0"

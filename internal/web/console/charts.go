@@ -18,7 +18,13 @@ type chart struct {
 	Readings    map[int]string // by x
 }
 
-type line struct{ Name, Latest, Points, Area string }
+type line struct {
+	Name, Latest string
+	Pieces       []piece
+}
+
+// piece is a part of a line that has a value at each sample.
+type piece struct{ Points, Area string }
 
 type series[P any] struct {
 	name  string
@@ -41,15 +47,16 @@ func trafficCharts(points []trafficPoint) []chart {
 		rates = append(rates, p.throughput)
 	}
 
-	latency := func(ms float64) string {
+	// A sample without requests has no latency.
+	latency := func(ms float64) float64 {
 		if ms == 0 {
-			return noValue
+			return math.NaN()
 		}
-		return formatMillis(ms)
+		return ms
 	}
-	return append(throughputCharts(rates), newChart("Produce latency", points, 1000, latency,
-		series[trafficPoint]{"p50", func(p trafficPoint) float64 { return p.P50 }},
-		series[trafficPoint]{"p99", func(p trafficPoint) float64 { return p.P99 }}))
+	return append(throughputCharts(rates), newChart("Produce latency", points, 1000, formatMillis,
+		series[trafficPoint]{"p50", func(p trafficPoint) float64 { return latency(p.P50) }},
+		series[trafficPoint]{"p99", func(p trafficPoint) float64 { return latency(p.P99) }}))
 }
 
 func lagChart(points []*int64) chart {
@@ -87,29 +94,43 @@ func newChart[P any](title string, points []P, base float64, format func(float64
 	first := c.Width + 1 - len(points)
 	for _, s := range all {
 		l := line{Name: s.name, Latest: noValue}
-		var path strings.Builder
-		var drawn []int
+		heights := make([]float64, len(points))
 		for i, p := range points {
 			value := s.value(p)
-			if math.IsNaN(value) {
-				l.Latest = noValue
-				continue
+			heights[i] = 100 - 100*value/top
+			l.Latest = noValue
+			if !math.IsNaN(value) {
+				l.Latest = format(value)
+				c.Readings[first+i] += s.name + " " + l.Latest + "\n"
 			}
-
-			x := first + i
-			drawn = append(drawn, x)
-			fmt.Fprintf(&path, "%d,%.1f ", x, 100-100*value/top)
-			l.Latest = format(value)
-			c.Readings[x] += s.name + " " + l.Latest + "\n"
 		}
 
-		l.Points = path.String()
-		if len(drawn) > 0 {
-			l.Area = fmt.Sprintf("%s%d,100 %d,100", l.Points, drawn[len(drawn)-1], drawn[0])
-		}
+		l.Pieces = piecesOf(heights, first)
 		c.Lines = append(c.Lines, l)
 	}
 	return c
+}
+
+// piecesOf divides a line at its NaNs. first is the x of the first height.
+func piecesOf(heights []float64, first int) (pieces []piece) {
+	for start := 0; start < len(heights); start++ {
+		var path strings.Builder
+		end := start
+		for ; end < len(heights) && !math.IsNaN(heights[end]); end++ {
+			fmt.Fprintf(&path, "%d,%.1f ", first+end, heights[end])
+		}
+		if end == start {
+			continue
+		}
+
+		points := path.String()
+		if end == start+1 {
+			points += points // A line of no length is drawn as a dot, but a single point is not drawn.
+		}
+		pieces = append(pieces, piece{points, fmt.Sprintf("%s%d,100 %d,100", points, first+end-1, first+start)})
+		start = end
+	}
+	return pieces
 }
 
 // axisTop returns a round number above peak whose half is round, too. Units grow by base.

@@ -23,11 +23,22 @@ func TestUnknownLagIsNotDrawnAsZero(t *testing.T) {
 	w.record(new(int64(5)), now.Add(3*metrics.TrafficInterval))
 
 	c := lagChart(w.record(nil, now.Add(4*metrics.TrafficInterval)))
-	if l := c.Lines[0]; l.Points != "26,0.0 29,50.0 " || l.Area != l.Points+"29,100 26,100" || l.Latest != noValue {
+	dots := []piece{{"26,0.0 26,0.0 ", "26,0.0 26,0.0 26,100 26,100"}, {"29,50.0 29,50.0 ", "29,50.0 29,50.0 29,100 29,100"}}
+	if l := c.Lines[0]; !slices.Equal(l.Pieces, dots) || l.Latest != noValue {
 		t.Errorf("chart %+v", c)
 	}
 	if n := len(w.record(nil, now.Add(time.Hour))); n != metrics.TrafficSamples {
 		t.Errorf("%d points after an hour", n)
+	}
+}
+
+func TestLatencyIsNotDrawnWhereNothingWasProduced(t *testing.T) {
+	charts := trafficCharts([]trafficPoint{{P50: 1}, {P50: 2}, {}, {P50: 2}, {P50: 1}})
+
+	got := charts[len(charts)-1].Lines[0].Pieces
+	want := []piece{{"26,50.0 27,0.0 ", "26,50.0 27,0.0 27,100 26,100"}, {"29,0.0 30,50.0 ", "29,0.0 30,50.0 30,100 29,100"}}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -74,7 +74,7 @@ func TestTierBarIsProportionalAndShowsSmallRanges(t *testing.T) {
 
 func TestChartEndsWithTheLatestSample(t *testing.T) {
 	c := throughputCharts([]throughput{{BytesIn: 1 << 20}, {BytesIn: 3 << 20}})[0]
-	if l := c.Lines[0]; c.Top != "4.0 MiB/s" || c.Ago(1) != "1 min ago" || l.Points != "29,75.0 30,25.0 " ||
+	if l := c.Lines[0]; c.Top != "4.0 MiB/s" || c.Ago(1) != "1 min ago" || l.Pieces[0].Points != "29,75.0 30,25.0 " ||
 		l.Latest != "3.0 MiB/s" {
 		t.Errorf("chart %+v", c)
 	}

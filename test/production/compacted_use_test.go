@@ -128,7 +128,7 @@ func TestLiveKeysAndDeadRowsAreReported(t *testing.T) {
 	if err := json.Unmarshal([]byte(body), &detail); err != nil || detail.Table.Compaction != want {
 		t.Errorf("the console's API: error %v, want %+v in %s", err, want, body)
 	}
-	if _, page := b.Get("/tables/" + topic); !strings.Contains(page, "<dt>Live keys</dt><dd>990</dd>") ||
+	if _, page := b.Get("/tables/" + topic); !strings.Contains(page, "<dt>Copied keys</dt><dd>990</dd>") ||
 		!strings.Contains(page, "<dt>Dead rows</dt><dd>50</dd>") {
 		t.Errorf("the console's page: %s", page)
 	}

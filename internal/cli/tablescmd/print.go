@@ -29,16 +29,32 @@ func (p printer) list(list []*inspect.Table) error {
 		return output.JSON(p.out, list)
 	}
 	w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "TABLE\tTOPIC\tSTATE\tPARTITIONS\tFILES\tROWS\tBYTES\tSNAPSHOTS\tNOT COPIED\tLOCATION")
+	fmt.Fprintln(w, "TABLE\tTOPIC\tSTATE\tPARTITIONS\tFILES\tLIVE ROWS\tCOPIED ROWS\tSIZE\tSNAPSHOTS\tNOT COPIED\tLOCATION")
 	for _, t := range list {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%s\t%d\t%s\t%s\n", output.OrDash(t.Name), output.OrDash(t.Topic), t.State,
-			len(t.Partitions), t.Files, t.Rows,
-			output.Size(t.Bytes), t.Snapshots, lagOf(t), output.OrDash(t.Location))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%d\t%s\t%d\t%s\t%s\n", output.OrDash(t.Name), output.OrDash(t.Topic), t.State,
+			len(t.Partitions), t.Files, liveRows(t), t.Rows, storedSize(t), t.Snapshots, lagOf(t), output.OrDash(t.Location))
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
 	return p.problems(list)
+}
+
+func liveRows(t *inspect.Table) string {
+	switch {
+	case t.LiveRows == nil:
+		return "-"
+	case t.LiveRows.AtMost:
+		return fmt.Sprint("<=", t.LiveRows.Rows)
+	}
+	return fmt.Sprint(t.LiveRows.Rows)
+}
+
+func storedSize(t *inspect.Table) string {
+	if t.StoredBytes == nil {
+		return "-"
+	}
+	return output.Size(*t.StoredBytes)
 }
 
 // problems prints the tables' problems, below the main output.
@@ -201,7 +217,8 @@ func (p printer) one(d *inspect.Description) error {
 		d.TopicID, output.OrDash(d.Location))
 	fmt.Fprintf(p.out, "metadata v%d, %s, changed %s, %s, fence %d\n", d.Version, output.Size(int64(d.MetadataBytes)),
 		output.Time(d.UpdatedMs), output.Count(d.Snapshots, "snapshot"), d.Fence)
-	fmt.Fprintf(p.out, "%s, %d rows, %s; %s of deletes\n%s\n", output.Count(d.Files, "data file"), d.Rows,
+	fmt.Fprintf(p.out, "live rows: %s; size of all files: %s\n", liveRows(d.Table), storedSize(d.Table))
+	fmt.Fprintf(p.out, "copied: %s, %d rows, %s; %s of deletes\n%s\n", output.Count(d.Files, "data file"), d.Rows,
 		output.Size(d.Bytes), output.Count(d.DeleteFiles, "file"),
 		compactionLine(d.Compaction)+historyLine(d.TableHistory)+historyValuesLine(d.HistoryValues)+
 			clusteringLines(d.Clustering)+rewriteLine(d.Rewrite))

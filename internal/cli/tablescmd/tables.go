@@ -71,8 +71,11 @@ func newList(e *process.Env) *cobra.Command {
 	var f tablesFlags
 	return f.reportCommand(&cobra.Command{
 		Use:   "list",
-		Short: "List tables with their location, size and backlog",
-		Long:  "List tables with their location, their size and the records that are not yet copied.",
+		Short: "List tables with their rows, size, backlog and location",
+		Long: `List tables with their rows, their size, the records that are not yet copied and their location.
+
+LIVE ROWS is what a query counts, with the records that are not yet copied. It begins with <= if a query may count
+fewer, as in a compacted topic. SIZE is that of all the table's files, including those of older snapshots.`,
 		Example: `  korvet tables list -b broker:9092
   korvet tables list --config korvet.yml
   korvet tables list --korvet.storage.remote.path=s3://bucket/prefix --no-redis --json`,

@@ -42,6 +42,8 @@ func (s *Source) Describe(ctx context.Context, name string) ([]Description, erro
 		return nil, err
 	}
 
+	s.addStoredBytes(ctx, list)
+
 	var all []Description
 	for _, t := range list {
 		all = append(all, t.describe())

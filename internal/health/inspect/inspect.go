@@ -41,7 +41,7 @@ type Source struct {
 	Hides func(topic string) bool
 	// Repair lets Verify find what the store lacks. It is nil without Redis.
 	Repair *tablerepair.Cluster
-	// Columns is needed only by Misfits.
+	// Columns is needed by Misfits, and its Settings by all that reads Redis.
 	Columns ColumnRules
 }
 
@@ -63,9 +63,13 @@ type Table struct {
 	Fence         int64     `json:"fence"`
 	Files         int       `json:"files"`
 	DeleteFiles   int       `json:"delete_files"`
-	Rows          int64     `json:"rows"` // in data files, including rows that engines have deleted
-	Bytes         int64     `json:"bytes"`
+	Rows          int64     `json:"rows"`  // in data files, including rows that engines have deleted
+	Bytes         int64     `json:"bytes"` // of the current snapshot's data files
 	Partitions    []Part    `json:"partitions"`
+	// LiveRows is nil unless the table and all of its topic's logs could be read.
+	LiveRows *RowCount `json:"live_rows,omitempty"`
+	// StoredBytes is the size of all of the table's files. It is nil unless they have been listed.
+	StoredBytes *int64 `json:"stored_bytes,omitempty"`
 	// Compaction is nil unless the topic is or was compacted.
 	Compaction *Compaction `json:"compaction,omitempty"`
 	// TableHistory describes the rows that have left the log. It is nil unless the table keeps them.
@@ -112,9 +116,15 @@ type registry struct {
 	byLocation map[string]metadata.Table
 }
 
-// All describes every table, sorted by location.
+// All describes every table with its StoredBytes, sorted by location.
 func (s *Source) All(ctx context.Context) ([]*Table, error) {
-	return s.Tables(ctx, func(string, string) bool { return true })
+	list, err := s.Tables(ctx, func(string, string) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+
+	s.addStoredBytes(ctx, list)
+	return list, nil
 }
 
 // Tables describes the tables for which wanted returns true, sorted by location.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -60,7 +61,9 @@ func newFixture(t *testing.T) *fixture {
 	t.Cleanup(localStore.Close)
 	settings := remote.Settings{Path: "file://" + t.TempDir(), Namespace: "korvet"}
 	w.location = settings.NamespaceFolder() + "t-0198c0de-00000001"
+	schema, _ := topicconfig.New(topicconfig.Options{RemoteStorage: true}) // It has no defaults that could be wrong.
 	w.source = &Source{
+		Columns:  ColumnRules{Settings: schema},
 		Settings: settings, Store: objects, Messages: localStore, MaxValueBytes: 1 << 20,
 		Metadata: &metadata.Restorer{
 			Redis: w.redis.Client(), Namespace: "korvet", CreatedBy: "test", Stale: time.Second,

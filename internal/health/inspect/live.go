@@ -78,6 +78,7 @@ const usageNodes = 16
 
 // Usage describes up to count partitions of each topic, starting at first, in two round trips to Redis. tables is keyed
 // by topic name. For a topic that is not in it, the table's range ends at the last verified copy and its size is 0.
+// A table whose partitions are all described gets its LiveRows.
 func (l *Live) Usage(
 	ctx context.Context, topics []*metadata.Topic, tables map[string]*Table, first, count int32,
 ) (map[string][]Usage, error) {
@@ -94,6 +95,10 @@ func (l *Live) Usage(
 	all := map[string][]Usage{}
 	i := 0
 	for _, t := range topics {
+		if table := tables[t.Name]; table != nil && first == 0 && t.Partitions <= count {
+			table.setLiveRows(&t.Config, statuses[i:i+int(t.Partitions)])
+		}
+
 		for p := first; p < min(t.Partitions, first+count); p++ {
 			status := &statuses[i]
 			part := Part{End: status.TieredEnd}

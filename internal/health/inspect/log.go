@@ -26,7 +26,7 @@ type Log struct {
 	L0Bytes        *int64 `json:"l0_bytes,omitempty"`               // of the batches that are not yet copied
 }
 
-// addLogs sets the Log of each partition whose topic exists.
+// addLogs sets the Log of each partition whose topic exists, and the LiveRows of their tables.
 func (s *Source) addLogs(ctx context.Context, list []*Table) error {
 	if s.Messages == nil {
 		return nil
@@ -50,6 +50,15 @@ func (s *Source) addLogs(ctx context.Context, list []*Table) error {
 	}
 	for i := range parts {
 		parts[i].Log = logOf(&statuses[i], parts[i].End, weights[i], ids[i])
+	}
+
+	for _, t := range list {
+		if t.topic == nil {
+			continue
+		}
+		config := s.Columns.Settings.Effective(t.Topic, t.topic.Configs)
+		t.setLiveRows(&config, statuses[:len(t.Partitions)])
+		statuses = statuses[len(t.Partitions):]
 	}
 	return nil
 }

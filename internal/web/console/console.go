@@ -129,7 +129,7 @@ func New(o Options) *Console {
 		reads:      make(chan struct{}, o.MaxReads),
 		tails:      make(chan struct{}, max(1, o.MaxReads*3/4)),
 		lookups:    make(chan struct{}, lookupsPerRead*o.MaxReads),
-		surveys:    surveys{byKey: map[string]surveyState{}},
+		surveys:    surveys{byKey: map[string]surveyState{}, spaces: newSpaces()},
 		events:     ingest.NewWriter(o.EventBytes),
 	}
 }

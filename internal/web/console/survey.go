@@ -59,7 +59,8 @@ type surveys struct {
 	mu    sync.Mutex
 	byKey map[string]surveyState
 
-	lags lagWatches
+	lags   lagWatches
+	spaces *spaces
 }
 
 // figures returns a survey's latest result, and repeats the survey if that is due. Without a result, it waits for one.
@@ -109,7 +110,7 @@ func (all *surveys) start(q *request, s survey) (surveyState, error) {
 	done := make(chan struct{})
 	state.running = done
 	all.byKey[s.key] = state
-	background := &request{Cluster: q.Cluster, opt: q.opt, access: q.access}
+	background := &request{Cluster: q.Cluster, opt: q.opt, surveys: all, access: q.access}
 	caller := security.CallerFrom(q.ctx)
 	go func() {
 		defer close(done)

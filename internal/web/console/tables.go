@@ -24,13 +24,16 @@ import (
 type tableSummary struct {
 	Name        string       `json:"table"`
 	Topic       string       `json:"topic"`
-	Rows        int64        `json:"rows"`
-	Bytes       int64        `json:"bytes"`
+	Rows        int64        `json:"rows" doc:"In the copied table."`
+	Bytes       int64        `json:"bytes" doc:"Of the current snapshot's data files."`
 	Files       int          `json:"files"`
 	UpdatedMs   int64        `json:"updated" doc:"Unix milliseconds; 0 before the table exists."`
 	TargetLagMs int64        `json:"target_lag_ms"`
 	Totals      *topicTotals `json:"topic_totals,omitempty"`
 	Problem     string       `json:"problem,omitempty"`
+
+	LiveRows    *inspect.RowCount `json:"live_rows,omitempty" doc:"What a query of the live table counts; absent if it is unknown."`
+	StoredBytes *int64            `json:"stored_bytes,omitempty" doc:"Of all the table's files in the store; absent if it is unknown."`
 
 	Compaction *inspect.Compaction `json:"compaction,omitempty"`
 	Stale      *freshness.Reason   `json:"stale,omitempty" doc:"Absent while the table is within its target lag."`
@@ -40,7 +43,7 @@ type tableSummary struct {
 
 func (q *request) summarizeTable(t *inspect.Table, topic *metadata.Topic, usage []inspect.Usage) tableSummary {
 	s := tableSummary{t.Name, t.Topic, t.Rows, t.Bytes, t.Files, t.UpdatedMs, topic.Config.RemoteTargetLagMs,
-		totalsOf(topic, usage), "", t.Compaction, nil, historyOf(topic, t)}
+		totalsOf(topic, usage), "", t.LiveRows, t.StoredBytes, t.Compaction, nil, historyOf(topic, t)}
 	if t.Problem != "" {
 		s.Problem = q.warning(errors.New(t.Problem))
 	}
@@ -111,15 +114,17 @@ func listTables(q *request) (*tableList, error) {
 			return byText(table.Name)
 		},
 	}
-	sortErr := addSurveyed(q, all, by, tableSurvey(), topicName, "lag", "rows", "size", "files", "updated")
+	sortErr := addSurveyed(q, all, by, tableSurvey(), topicName, "lag", "rows", "files", "updated")
+	sizeErr := addSurveyed(q, all, by, spaceSurvey(), topicName, "size")
 	page, paging, err := sortedPage(q, all, by)
 	if err != nil {
 		return nil, err
 	}
 	tables := q.tables(page, detailTimeout)
 	usage, err := q.usage(page, tables)
+	q.addStoredBytes(tables, spaceWait)
 	reasons, reasonsErr := q.staleReasons(page)
-	list := &tableList{[]tableSummary{}, paging, q.warning(cmp.Or(sortErr, err, reasonsErr))}
+	list := &tableList{[]tableSummary{}, paging, q.warning(cmp.Or(sortErr, sizeErr, err, reasonsErr))}
 	for _, topic := range page {
 		if t := tables[topic.Name]; t != nil {
 			s := q.summarizeTable(t, topic, usage[topic.Name])
@@ -148,6 +153,8 @@ type tableDetail struct {
 
 	Version string `json:"-"` // see rowsVersion
 	Kind    string `json:"-"` // as in topicChange.Table
+
+	copied *inspect.Table
 }
 
 // AwaitsFirstCopy reports whether the table is empty only because its target lag has not yet passed.
@@ -194,9 +201,7 @@ func tablePage(q *request) (*tableDetail, error) {
 	if d.AwaitsFirstCopy() {
 		_ = q.RequestCopy(q.ctx, topic) // The page's next refresh repeats it, and the target lag holds in any case.
 	}
-	if d.Table.Totals != nil && d.Table.Totals.Lag > 0 && topic.Config.RemoteTypedColumns {
-		d.Notices = append(d.Notices, q.uncopiedRefusals(topic, d)...)
-	}
+	q.addFromLiveTable(topic, d)
 	return d, nil
 }
 
@@ -216,11 +221,13 @@ func getTable(q *request) (*tableDetail, error) {
 		return nil, errNoTable(topic)
 	}
 	usage, err := q.usage([]*metadata.Topic{topic}, tables)
+	q.addStoredBytes(tables, spaceWait)
 	d := &tableDetail{
 		Topic: q.summarize(topic, nil), Table: q.summarizeTable(t, topic, usage[topic.Name]), Location: t.Location,
 		Columns: append([]inspect.Column{}, t.Columns()...), Unfilled: t.Unfilled(topic), Hints: t.Hints(),
 		Snippets: q.snippets(t.Name, t.Location), Warning: q.warning(cmp.Or(err, reasonsErr)),
 	}
+	d.copied = t
 	d.Table.Stale = reasons[topic.ID]
 	d.Notices = t.Notices(topic)
 	d.Clustering = t.Clustering()

@@ -61,16 +61,31 @@ func (q *request) loadView(ctx context.Context, topic *metadata.Topic) (*overlay
 	return q.Live.Load(ctx, entry, overlay.Stored)
 }
 
-// uncopiedRefusals returns the notices that refuse queries only because of records which are not yet copied. The page does
-// without them if the live table cannot be read.
-func (q *request) uncopiedRefusals(topic *metadata.Topic, copied *tableDetail) (list []notices.Notice) {
+// addFromLiveTable adds to a table's page what only the live table knows. The page does without it if that cannot be read.
+func (q *request) addFromLiveTable(topic *metadata.Topic, d *tableDetail) {
+	mayRefuse := d.Table.Totals != nil && d.Table.Totals.Lag > 0 && topic.Config.RemoteTypedColumns
+	lacksCount := d.Table.LiveRows != nil && d.Table.LiveRows.AtMost
+	if !mayRefuse && !lacksCount {
+		return
+	}
+
 	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
 	defer cancel()
 	view, err := q.loadView(ctx, topic)
 	if err != nil {
-		return nil
+		return
 	}
 
+	if mayRefuse {
+		d.Notices = append(d.Notices, uncopiedRefusals(topic, d, view)...)
+	}
+	if lacksCount && view.Difference.Snapshot == d.copied.Snapshot {
+		d.Table.LiveRows = new(d.copied.RowsOfView(&view.Difference))
+	}
+}
+
+// uncopiedRefusals returns the notices that refuse queries only because of records which are not yet copied.
+func uncopiedRefusals(topic *metadata.Topic, copied *tableDetail, view *overlay.View) (list []notices.Notice) {
 	shown := map[string]bool{}
 	for _, n := range copied.Notices {
 		shown[n.Key()] = true

@@ -140,9 +140,8 @@ func tableSurvey() survey {
 		})
 		return f, q.measureEach(tiered, func(name string, t *topicTotals, table *inspect.Table) {
 			f.set("lag", name, t.LagMs)
-			if table != nil && table.Problem == "" {
-				f.set("rows", name, table.Rows)
-				f.set("size", name, table.Bytes)
+			if table != nil && table.LiveRows != nil {
+				f.set("rows", name, table.LiveRows.Rows)
 				f.set("files", name, int64(table.Files))
 				f.set("updated", name, table.UpdatedMs)
 			}

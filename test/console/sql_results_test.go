@@ -205,8 +205,13 @@ func chooseAxes(b tab, _ api) {
 	b.see("#chart .reading", "5\n1: 15")
 
 	b.show("SELECT hour, h " + hours)
-	b.see("#chart figcaption", "no column named “a&b”")
 	b.see("#chart .legends", "h by hour")
+	b.expectTexts("#chart figcaption", "")
+
+	b.visit("/sql#q=SELECT+1+AS+n&chart=bar&x=gone")
+	b.see("#progress", "Not run yet")
+	b.click("#run", "Run")
+	b.see("#chart figcaption", "no column named “gone”")
 }
 
 func showGaps(b tab, _ api) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/iceberg/typedcolumns"
+	"github.com/korvet-io/korvet/internal/query/sqltype"
 	"github.com/korvet-io/korvet/internal/query/viewcatalog"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -67,6 +68,8 @@ type tableColumns struct {
 	Columns []inspect.Column `json:"columns"`
 	Prefix  string           `json:"prefix" doc:"Of the names of Kafka's columns, such as offset."`
 	Warning string           `json:"warning,omitempty" doc:"Why the columns of the newest records may be missing."`
+
+	Fields []inspect.NestedField `json:"fields,omitempty" doc:"The fields of the structs within the columns."`
 }
 
 // getColumns loads the live table, which gives the table the columns of the records that are not yet copied.
@@ -84,5 +87,29 @@ func getColumns(q *request) (*tableColumns, error) {
 		return c.Role == typedcolumns.Pending.String() || c.Role == typedcolumns.Retired.String()
 	}
 	list := slices.DeleteFunc(table.Columns(), isTemporary)
-	return &tableColumns{list, table.Names().Prefix, q.warning(table.viewErr)}, nil
+	return &tableColumns{list, table.Names().Prefix, q.warning(table.viewErr), table.NestedFields()}, nil
+}
+
+// nestedFieldsOf is inspect.Table.NestedFields for columns that have DuckDB's types.
+func nestedFieldsOf(columns []inspect.Column) (list []inspect.NestedField) {
+	var add func(parent []string, t sqltype.Type)
+	add = func(parent []string, t sqltype.Type) {
+		if (t.Name == "LIST" || t.Name == "MAP") && len(t.Children) > 0 {
+			add(parent, t.Children[len(t.Children)-1])
+			return
+		}
+
+		for _, field := range t.Children {
+			if field.Field != "" {
+				path := append(slices.Clip(parent), field.Field)
+				list = append(list, inspect.NestedField{Path: path, Type: field.Name})
+				add(path, field)
+			}
+		}
+	}
+
+	for _, column := range columns {
+		add([]string{column.Name}, sqltype.Parse(column.Type))
+	}
+	return list
 }

@@ -58,7 +58,7 @@ func getViewColumns(q *request) (*tableColumns, error) {
 	}
 
 	columns, err := q.viewColumns(q.ctx, view.Name)
-	return &tableColumns{Columns: columns}, err
+	return &tableColumns{Columns: columns, Fields: nestedFieldsOf(columns)}, err
 }
 
 // viewColumns may run DuckDB, so the caller must be one who can run queries.

@@ -10,7 +10,7 @@ export {
   selectedCompletion,
 } from "@codemirror/autocomplete";
 export { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
-export { keywordCompletionSource, SQLDialect, schemaCompletionSource } from "@codemirror/lang-sql";
+export { keywordCompletionSource, SQLDialect } from "@codemirror/lang-sql";
 export { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
 export { setDiagnostics } from "@codemirror/lint";
 export { drawSelection, EditorView, highlightSpecialChars, keymap, lineNumbers, placeholder } from "@codemirror/view";

@@ -5,10 +5,11 @@ import { reloadSources } from "./sql_catalog.js";
 import { Editor } from "./sql_editor.js";
 import { readLink, writeLink } from "./sql_link.js";
 import { openRecent, remember } from "./sql_recent.js";
-import { chartColumns, chartKind, chooseChart, download, dropResult, sentence, showResult } from "./sql_result.js";
-import { onChoice } from "./sql_roles.js";
+import { download, dropResult, onViewChange, prepareView, sentence, showResult, viewToShare } from "./sql_result.js";
 import { Runner } from "./sql_runner.js";
 import { listSources, suggest } from "./sql_sources.js";
+import { locate } from "./sql_statements.js";
+import { plainView } from "./sql_view.js";
 
 const runButton = find("#run", HTMLButtonElement);
 const stopButton = find("#stop", HTMLButtonElement);
@@ -39,6 +40,7 @@ const runner = new Runner({
     problem.replaceChildren();
     if (result.columns.length > 0) showResult(result, runner.state === "refreshing");
     else showDone(result.warnings ?? []);
+    if (runner.state === "running") saveLink(); // Another query may have got another view.
   },
 });
 
@@ -47,16 +49,18 @@ const actions = {
   insert: (text) => editor.insert(text),
   run({ query, chart }) {
     editor.replace(query);
-    chooseChart(chart, {});
+    prepareView(plainView(chart), query);
     scrollTo(0, 0);
     run();
   },
 };
 
+/** The link runs the query whose result is shown, wherever the cursor is, unless that query has been edited. */
 function saveLink() {
-  const { number, statements } = editor.target;
-  const statement = number < statements ? `${number}` : "";
-  return writeLink({ q: editor.text, statement, chart: chartKind, columns: chartColumns, refresh: refresh.value });
+  const { query, from, isSelection, number, statements } = (lastRun && locate(lastRun.target, editor.text)) ?? editor.target;
+  const selection = isSelection ? `${from}-${from + query.length}` : "";
+  const statement = !isSelection && number < statements ? `${number}` : "";
+  return writeLink({ q: editor.text, statement, selection, view: viewToShare(query), refresh: refresh.value });
 }
 
 function run() {
@@ -69,8 +73,8 @@ function run() {
   done.replaceChildren();
   editor.clearError();
   remember(target.query);
-  saveLink();
   lastRun = { text, target };
+  saveLink();
   runner.run(target.query);
 }
 
@@ -141,6 +145,7 @@ function offerToSave() {
 async function openLink() {
   clearTimeout(linkTimer);
   runner.reset();
+  lastRun = undefined;
   dropResult();
   problem.replaceChildren();
   done.replaceChildren();
@@ -152,20 +157,24 @@ async function openLink() {
   if (![...refresh.options].some(({ value }) => value === link.refresh)) refresh.add(new Option(`Every ${link.refresh} s`, link.refresh));
   refresh.value = link.refresh;
   runner.refreshEvery(Number(link.refresh));
-  chooseChart(link.chart, link.columns);
   editor.replace(link.q);
   editor.goToStatement(Number(link.statement));
+  const [from, to] = link.selection.split("-").map(Number);
+  if (link.selection) editor.select(from, to);
+  prepareView(link.view, editor.target.query);
   linkNotes.textContent = link.notes.join("\n");
   await suggest(link.q, actions);
 }
 
 async function share() {
   const link = saveLink();
+  const isEdited = lastRun && !locate(lastRun.target, editor.text);
+  linkNotes.textContent = isEdited ? "The link has the query as you have edited it, and not as you last ran it.\n" : "";
   try {
     await navigator.clipboard.writeText(link);
   } catch {
     // Plain HTTP has no clipboard API.
-    linkNotes.replaceChildren("Copy this link: ", element("code", "", link));
+    linkNotes.append("Copy this link: ", element("code", "", link));
     return getSelection()?.selectAllChildren(find("code", HTMLElement, linkNotes));
   }
   shareButton.textContent = "Copied";
@@ -203,14 +212,7 @@ refresh.onchange = () => {
   runner.refreshEvery(Number(refresh.value));
   saveLink();
 };
-find("#chart-kind", HTMLElement).onclick = ({ target }) => {
-  if (target instanceof HTMLButtonElement) chooseChart(target.value, chartColumns);
-  saveLink();
-};
-onChoice((change) => {
-  chooseChart(chartKind, { ...chartColumns, ...change });
-  saveLink();
-});
+onViewChange(saveLink);
 find("#show-recent", HTMLElement).onclick = () => openRecent((query) => editor.replace(query));
 find(".skip", HTMLElement).onclick = (event) => {
   event.preventDefault(); // Its fragment would replace the query.

@@ -6,7 +6,7 @@ import { identifier } from "./sql_dialect.js";
 /**
  * @typedef {{topic: string, table: string, view?: boolean}} Source
  * @typedef {{name: string, type: string, full_type?: string, role?: string}} Column
- * @typedef {{columns: Column[], prefix: string, warning?: string}} Schema
+ * @typedef {{columns: Column[], fields?: {path: string[], type: string}[], prefix: string, warning?: string}} Schema
  * @typedef {{title: string, query: string, chart: string}} Example
  */
 

@@ -1,12 +1,13 @@
 // Draws a result as lines or bars.
 import { element, find, patch } from "./dom.js";
 import { numberTicks, timeTicks } from "./sql_axes.js";
+import { isPlan } from "./sql_grid.js";
 import { rolesOf, showRoles } from "./sql_roles.js";
 import { plotOf } from "./sql_series.js";
 
 /** @import {Result} from "./sql_grid.js" */
-/** @import {Choice} from "./sql_roles.js" */
 /** @import {Plot} from "./sql_series.js" */
+/** @import {View} from "./sql_view.js" */
 /** @typedef {{x: (value: number) => number, y: (value: number) => number, band: number}} Frame band is a slot's width */
 
 // In pixels. The height is also in sql.css.
@@ -18,10 +19,8 @@ const maxBarWidth = 64;
 const figure = find("#chart", HTMLElement);
 const legends = find(".legends", HTMLElement, figure);
 
-/** @type {{plot: Plot, kind: string} | undefined} */
+/** @type {{plot: Plot, view: View} | undefined} */
 let current;
-/** The names of the series that the user has turned off. */
-const hidden = new Set();
 
 /** @type {(tag: string, attributes: Record<string, string | number>, ...children: (Node | string)[]) => Element} */
 function shape(tag, attributes, ...children) {
@@ -63,6 +62,7 @@ function xTicks({ scale, slots }, width, gap) {
   if (low === high) return [{ at: low, label: shorten(slots[0].label, 32) }];
   if (scale === "time") return timeTicks(low, high, wanted, gap);
   if (scale === "number") return numberTicks(low, high, wanted, gap >= 1);
+  if (scale === "period") return slots.map(({ x, label }) => ({ at: x, label }));
 
   const room = width / slots.length / characterWidth;
   const needed = Math.min(7, Math.max(...slots.map(({ label }) => label.length))) + 1;
@@ -137,25 +137,25 @@ function readings({ slots, series }, { x, band }) {
   });
 }
 
-/** @type {(plot: Plot, kind: string, width: number) => Element[]} */
-function shapesOf(plot, kind, width) {
-  const shown = [...plot.series.keys()].filter((i) => !hidden.has(plot.series[i]));
+/** @type {(plot: Plot, view: View, width: number) => Element[]} */
+function shapesOf(plot, { chart, hidden }, width) {
+  const shown = [...plot.series.keys()].filter((i) => !hidden.includes(plot.series[i]));
   const points = shown.map((i) => plot.slots.flatMap(({ x, points }) => (points[i] ? { x, ...points[i] } : [])));
   const values = points.flat().map(({ y }) => y);
 
   const vertical = yAxis(values.filter(Number.isFinite), width);
   const horizontal = xAxis(plot, vertical.left, width);
   const frame = { x: horizontal.x, y: vertical.y, band: horizontal.band };
-  const marks = kind === "bar" ? bars : line;
+  const marks = chart === "bar" ? bars : line;
   const series = shown.map((i, place) => shape("g", { class: `series${i}` }, ...marks(points[place], frame, place, shown.length)));
   return [vertical.shapes, horizontal.shapes, series, readings(plot, frame)].map((layer) => shape("g", {}, ...layer));
 }
 
-/** @param {Plot} plot */
-function legendsOf({ series, title }) {
+/** @type {(plot: Plot, view: View) => HTMLElement[]} */
+function legendsOf({ series, title }, { hidden }) {
   const toggles = series.map((name, i) => {
     const toggle = element("button", `link legend series${i}`, shorten(name, 32));
-    toggle.ariaPressed = `${!hidden.has(name)}`;
+    toggle.ariaPressed = `${!hidden.includes(name)}`;
     toggle.title = name;
     return toggle;
   });
@@ -164,36 +164,37 @@ function legendsOf({ series, title }) {
 
 function draw() {
   if (!current || !figure.checkVisibility()) return;
-  const { plot, kind } = current;
+  const { plot, view } = current;
   const caption = find("figcaption", HTMLElement, figure);
   const isEmpty = plot.series.length === 0 || plot.slots.length === 0;
 
-  const shapes = isEmpty ? [] : shapesOf(plot, kind, caption.clientWidth);
-  patch(find("svg", SVGElement, figure), shape("svg", { role: "img", "aria-label": `A ${kind} chart of ${plot.title}` }, ...shapes));
-  patch(legends, element("div", "legends", ...(isEmpty ? [] : legendsOf(plot))));
+  const shapes = isEmpty ? [] : shapesOf(plot, view, caption.clientWidth);
+  patch(find("svg", SVGElement, figure), shape("svg", { role: "img", "aria-label": `A ${view.chart} chart of ${plot.title}` }, ...shapes));
+  patch(legends, element("div", "legends", ...(isEmpty ? [] : legendsOf(plot, view))));
   caption.textContent = plot.notes.join(" ");
 }
 
 /**
  * @param {Result} result
- * @param {string} kind line, bar or "" for no chart
- * @param {Choice} choice
+ * @param {View} view
  */
-export function showChart(result, kind, choice) {
-  const roles = kind ? rolesOf(result, choice) : undefined;
+export function showChart(result, view) {
+  const roles = view.chart && !isPlan(result) ? rolesOf(result, view.columns) : undefined;
   if (roles) showRoles(result.columns, roles);
 
-  const plot = roles && plotOf(result, roles, kind);
-  if (plot?.title !== current?.plot.title) hidden.clear();
-  current = plot && { plot, kind };
-  figure.hidden = !plot;
+  current = roles && { plot: plotOf(result, roles, view.chart), view };
+  figure.hidden = !current;
   draw();
 }
 
-legends.onclick = ({ target }) => {
-  if (!(target instanceof HTMLButtonElement)) return;
-  if (hidden.has(target.title)) hidden.delete(target.title);
-  else hidden.add(target.title);
-  draw();
-};
+/**
+ * Calls a listener with the name of each series that the user selects.
+ * @param {(name: string) => void} listener
+ */
+export function onLegend(listener) {
+  legends.onclick = ({ target }) => {
+    if (target instanceof HTMLButtonElement) listener(target.title);
+  };
+}
+
 new ResizeObserver(draw).observe(figure);

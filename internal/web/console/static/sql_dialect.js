@@ -30,9 +30,11 @@ export const dialect = SQLDialect.define({
   caseInsensitiveIdentifiers: true,
 });
 
+/** @param {string} word */
+export const isReserved = (word) => reserved.has(word.toLowerCase());
+
 /**
  * Writes the name of a table or column for a query.
  * @param {string} name
  */
-export const identifier = (name) =>
-  /^[a-z_]\w*$/i.test(name) && !reserved.has(name.toLowerCase()) ? name : `"${name.replaceAll('"', '""')}"`;
+export const identifier = (name) => (/^[a-z_]\w*$/i.test(name) && !isReserved(name) ? name : `"${name.replaceAll('"', '""')}"`);

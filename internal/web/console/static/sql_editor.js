@@ -125,6 +125,12 @@ export class Editor {
     return { query: text.slice(from, to), from, isSelection, number: index + 1, statements: statements.length };
   }
 
+  /** @type {(from: number, to: number) => void} */
+  select(from, to) {
+    const { length } = this.#view.state.doc; // Line ends may have become shorter.
+    this.#view.dispatch({ selection: { anchor: Math.min(from, length), head: Math.min(to, length) }, scrollIntoView: true });
+  }
+
   /**
    * Puts the cursor into a statement, if the text has it.
    * @param {number} number from 1

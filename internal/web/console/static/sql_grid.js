@@ -1,10 +1,11 @@
 // Shows the rows of a result.
 import { count, element, find, patch, visible } from "./dom.js";
+import { jsonWriter } from "./sql_types.js";
 
 /** @import {Order} from "./sql_sort.js" */
 /**
  * @typedef {{name: string, type: string}} Column
- * @typedef {{columns: Column[], rows: unknown[][], truncated: boolean, warnings?: string[], elapsed_ms: number}} Result
+ * @typedef {{query: string, columns: Column[], rows: unknown[][], truncated: boolean, warnings?: string[], elapsed_ms: number}} Result
  */
 
 const cellsPerPage = 3000;
@@ -26,6 +27,16 @@ export const isTime = ({ type }) => /^(DATE|TIMESTAMP[\w ]*)$/.test(type);
  */
 export const isPlan = ({ columns }) => columns.map(({ name }) => name).join() === "explain_key,explain_value";
 
+/** @type {WeakMap<Column, (value: unknown) => string>} */
+const writers = new WeakMap();
+
+/** @param {Column} column */
+function writerOf(column) {
+  const writer = writers.get(column) ?? jsonWriter(column.type);
+  writers.set(column, writer);
+  return writer;
+}
+
 /**
  * Large integers and decimals arrive as strings, and stay exact.
  * @param {unknown} value
@@ -33,7 +44,7 @@ export const isPlan = ({ columns }) => columns.map(({ name }) => name).join() ==
  */
 export function textOf(value, column) {
   if (typeof value === "string") return isTime(column) ? value.replace("T", " ").replace(/Z$/, "") : value;
-  if (column.type !== "BLOB" || !(value instanceof Object && "base64" in value)) return JSON.stringify(value);
+  if (column.type !== "BLOB" || !(value instanceof Object && "base64" in value)) return writerOf(column)(value);
 
   const bytes = atob(String(value.base64)).slice(0, maxCellLength);
   return `0x${Array.from(bytes, (byte) => byte.charCodeAt(0).toString(16).padStart(2, "0")).join("")}`;

@@ -2,12 +2,14 @@
 import { explain } from "./api.js";
 import { count, element, find, patch, visible } from "./dom.js";
 import { save } from "./export.js";
-import { showChart } from "./sql_chart.js";
-import { isPlan, onHeading, rewindGrid, showGrid } from "./sql_grid.js";
+import { onLegend, showChart } from "./sql_chart.js";
+import { onHeading, rewindGrid, showGrid } from "./sql_grid.js";
+import { namesOf, onChoice } from "./sql_roles.js";
 import { sortedRows } from "./sql_sort.js";
+import { plainView, viewFor, viewForLink } from "./sql_view.js";
 
 /** @import {Result} from "./sql_grid.js" */
-/** @import {Choice} from "./sql_roles.js" */
+/** @import {Subject, View} from "./sql_view.js" */
 
 const card = find("#result", HTMLElement);
 const warnings = find("#warnings", HTMLElement);
@@ -15,32 +17,38 @@ const downloadNotes = find("#download-notes", HTMLElement);
 
 /** @type {Result | undefined} */
 let shown;
-/** @type {import("./sql_sort.js").Order | undefined} */
-let order;
-export let chartKind = "";
-/** @type {Choice} */
-export let chartColumns = {};
+/** @type {Subject} */
+let subject = { query: "", columns: [] };
+let view = plainView("");
 
 /** @param {string} text */
 export const sentence = (text) => visible(text.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1)));
 
+/** @param {string} query */
+export const viewToShare = (query) => viewForLink(view, subject, query);
+
 /**
- * @param {string} kind line, bar or ""
- * @param {Choice} columns
+ * Sets the view in which the result of a query is to appear.
+ * @param {View} chosen
+ * @param {string} query
  */
-export function chooseChart(kind, columns) {
-  chartKind = kind;
-  chartColumns = columns;
-  for (const choice of document.querySelectorAll("#chart-kind button")) choice.ariaPressed = `${choice.getAttribute("value") === kind}`;
+export function prepareView(chosen, query) {
+  view = chosen;
+  subject = { query, columns: [] };
   showRows();
 }
 
 /** Shows the rows in the chosen order, which is also that of a chart's categories. */
 function showRows() {
+  for (const choice of document.querySelectorAll("#chart-kind button"))
+    choice.ariaPressed = `${choice.getAttribute("value") === view.chart}`;
   if (!shown) return;
+
+  const column = view.sort ? namesOf(shown.columns).indexOf(view.sort.column) : -1;
+  const order = view.sort && column >= 0 ? { column, descending: view.sort.descending } : undefined;
   const result = order ? { ...shown, rows: sortedRows(shown, order) } : shown;
   showGrid(result, order);
-  showChart(result, isPlan(result) ? "" : chartKind, chartColumns);
+  showChart(result, view);
 
   const caveat = `Only these ${count(result.rows.length)} rows are sorted, and the result has more. To sort them all, add ORDER BY to the query.`;
   const note = find("#sort-note", HTMLElement);
@@ -50,15 +58,33 @@ function showRows() {
 
 /**
  * Sorts by a column upwards, then downwards, and then not at all.
- * @param {number} column
+ * @param {number} index
  */
-function sortBy(column) {
-  if (order?.column !== column) order = { column, descending: false };
-  else order = order.descending ? undefined : { column, descending: true };
-  showRows();
+function nextSort(index) {
+  const column = namesOf(shown?.columns ?? [])[index];
+  if (view.sort?.column !== column) return { column, descending: false };
+  return view.sort.descending ? undefined : { column, descending: true };
 }
 
-onHeading(sortBy);
+/**
+ * Lets the user change the view, and calls a listener after each change.
+ * @param {() => void} listener
+ */
+export function onViewChange(listener) {
+  /** @param {Partial<View>} changes */
+  const change = (changes) => {
+    view = { ...view, ...changes };
+    showRows();
+    listener();
+  };
+
+  onHeading((index) => change({ sort: nextSort(index) }));
+  onLegend((name) => change({ hidden: [...new Set(view.hidden).symmetricDifference(new Set([name]))] }));
+  onChoice((choice) => change({ columns: { ...view.columns, ...choice }, hidden: [] }));
+  find("#chart-kind", HTMLElement).onclick = ({ target }) => {
+    if (target instanceof HTMLButtonElement) change({ chart: target.value });
+  };
+}
 
 /**
  * @param {Result} result
@@ -66,8 +92,8 @@ onHeading(sortBy);
  */
 export function showResult(result, isRefresh) {
   const { rows, truncated, elapsed_ms: ms } = result;
-  const keepsOrder = isRefresh && order && result.columns[order.column]?.name === shown?.columns[order.column].name;
-  if (!keepsOrder) order = undefined;
+  view = viewFor(view, subject, result);
+  subject = { query: result.query, columns: result.columns };
   shown = result;
   card.hidden = false;
   find("header", HTMLElement, card).hidden = false;

@@ -28,7 +28,8 @@ const form = find("#roles", HTMLFormElement);
  * Returns a different name for each column, also if the query has repeated one.
  * @param {Column[]} columns
  */
-const namesOf = (columns) => columns.map(({ name }, i) => (columns.findIndex((c) => c.name === name) < i ? `${name}#${i + 1}` : name));
+export const namesOf = (columns) =>
+  columns.map(({ name }, i) => (columns.findIndex((c) => c.name === name) < i ? `${name}#${i + 1}` : name));
 
 /** @type {(rows: unknown[][], columns: number[]) => number} */
 const countDistinct = (rows, columns) => new Set(rows.map((row) => JSON.stringify(columns.map((i) => row[i])))).size;

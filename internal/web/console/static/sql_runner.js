@@ -81,7 +81,7 @@ export class Runner {
     try {
       const result = await (await call("POST", "/sql", { query: this.query, max_rows: maxRows }, signal)).json();
       signal.throwIfAborted();
-      this.#listener.onResult(result);
+      this.#listener.onResult({ ...result, query: this.query });
       this.#enter(result.columns.length > 0 ? "waiting" : "idle"); // A statement without a result has changed something.
     } catch (error) {
       if (signal.aborted) return;

@@ -1,12 +1,13 @@
 // Decides what the chart of a result shows.
 import { count, visible } from "./dom.js";
-import { countsWithGaps, reachOf, stepOf } from "./sql_gaps.js";
-import { isNumber, isTime, textOf } from "./sql_grid.js";
+import { reachOf } from "./sql_gaps.js";
+import { textOf } from "./sql_grid.js";
+import { axisOf, numberOf } from "./sql_scale.js";
 
 /** @import {Result} from "./sql_grid.js" */
 /** @import {Roles} from "./sql_roles.js" */
+/** @import {Axis, Scale} from "./sql_scale.js" */
 /**
- * @typedef {"time" | "number" | "category"} Scale
  * @typedef {{y: number, text: string, followsGap?: boolean}} Point y is NaN for a null
  * @typedef {{x: number, label: string, points: (Point | undefined)[]}} Slot a place on the x axis, with a point for each series
  * @typedef {{title: string, scale: Scale, series: string[], slots: Slot[], notes: string[]}} Plot
@@ -14,24 +15,6 @@ import { isNumber, isTime, textOf } from "./sql_grid.js";
 
 const maxSeries = 8;
 const maxCategories = 100;
-
-/**
- * Returns NaN for a value that has no place on an axis. A time without a zone counts as UTC.
- * @param {unknown} value
- * @param {Scale} scale
- */
-function numberOf(value, scale) {
-  const n = scale === "time" ? Date.parse(String(value).replace(/(T[\d:.]+)$/, "$1Z")) : Number(value ?? Number.NaN);
-  return Number.isFinite(n) ? n : Number.NaN;
-}
-
-/** @type {(result: Result, x: number, kind: string) => Scale} */
-function scaleOf({ columns, rows }, x, kind) {
-  if (x < 0) return kind === "line" ? "number" : "category";
-  if (isTime(columns[x])) return "time";
-  if (!isNumber(columns[x])) return "category";
-  return kind === "line" || countsWithGaps(rows.map((row) => numberOf(row[x], "number"))) ? "number" : "category";
-}
 
 /** @type {(result: Result, row: unknown[], column: number) => string} */
 const textIn = ({ columns }, row, column) => visible(textOf(row[column], columns[column]).slice(0, 200));
@@ -51,7 +34,7 @@ function largest(items, most, sizeOf) {
 
 /** @type {(rows: unknown[][], columns: number[]) => number} */
 const totalOf = (rows, columns) =>
-  rows.reduce((sum, row) => columns.reduce((total, i) => total + (Math.abs(numberOf(row[i], "number")) || 0), sum), 0);
+  rows.reduce((sum, row) => columns.reduce((total, i) => total + (Math.abs(numberOf(row[i])) || 0), sum), 0);
 
 /**
  * Chooses the series to draw, which are those with the largest sums. There is one for each group of rows and each value.
@@ -88,20 +71,21 @@ function seriesOf(result, { values, splits }) {
  * Puts each row at its place on the x axis. It counts the rows that have none, and those whose place their series has taken.
  * @param {Result} result
  * @param {number} x
- * @param {Scale} scale
+ * @param {Axis} axis
  * @param {ReturnType<typeof seriesOf>} series
  */
-function slotsOf(result, x, scale, { drawn, firstOf }) {
+function slotsOf(result, x, { scale, placeOf, order }, { drawn, firstOf }) {
   /** @type {Map<string, Slot>} */
   const slots = new Map();
   let skipped = 0;
   let repeated = 0;
-  for (const [n, row] of result.rows.entries()) {
+  const rows = order ? result.rows.toSorted((a, b) => order(a[x], b[x])) : result.rows;
+  for (const [n, row] of rows.entries()) {
     const first = firstOf(row);
     if (first < 0) continue;
 
     const value = x < 0 ? n + 1 : row[x];
-    const place = scale === "category" ? slots.size : numberOf(value, scale);
+    const place = scale === "category" ? slots.size : placeOf(value);
     const label = x < 0 ? `${value}` : textIn(result, row, x);
     const shared = JSON.stringify(value);
     const isTaken = Boolean(slots.get(shared)?.points[first]);
@@ -112,7 +96,7 @@ function slotsOf(result, x, scale, { drawn, firstOf }) {
       continue;
     }
 
-    for (const [k, i] of drawn.entries()) slot.points[first + k] = { y: numberOf(row[i], "number"), text: textIn(result, row, i) };
+    for (const [k, i] of drawn.entries()) slot.points[first + k] = { y: numberOf(row[i]), text: textIn(result, row, i) };
     slots.set(key, slot);
     if (isTaken) repeated++;
   }
@@ -121,13 +105,12 @@ function slotsOf(result, x, scale, { drawn, firstOf }) {
 
 /**
  * Marks the points before which their series lacks rows, and reports whether there are any.
- * @type {(slots: Slot[], series: ReturnType<typeof seriesOf>, scale: Scale) => boolean}
+ * @type {(slots: Slot[], series: ReturnType<typeof seriesOf>, axis: Axis) => boolean}
  */
-function markGaps(slots, { names, drawn }, scale) {
+function markGaps(slots, { names, drawn }, { scale, stepOf }) {
   /** @param {{x: number}[]} list */
   const placesOf = (list) => list.map(({ x }) => x);
-  const isTimeAxis = scale === "time";
-  const sharedStep = stepOf(placesOf(slots), isTimeAxis);
+  const sharedStep = stepOf(placesOf(slots));
 
   // If no two groups ever meet, they take turns, and one's rows do not show where another lacks some.
   const takeTurns = scale !== "category" && slots.every(({ points }) => points.filter(Boolean).length === drawn.length);
@@ -137,7 +120,7 @@ function markGaps(slots, { names, drawn }, scale) {
     const own = slots.flatMap(({ x, points: { [i]: point } }) => (point ? { x, point } : []));
     const places = placesOf(own);
     const hasOwnRhythm = takeTurns && places.length > 2;
-    const reach = reachOf(places, hasOwnRhythm ? stepOf(places, isTimeAxis) : sharedStep);
+    const reach = reachOf(places, hasOwnRhythm ? stepOf(places) : sharedStep);
     for (const [k, { x, point }] of own.entries()) {
       point.followsGap = k > 0 && x - own[k - 1].x > reach;
       hasGaps ||= point.followsGap;
@@ -155,10 +138,11 @@ function markGaps(slots, { names, drawn }, scale) {
 export function plotOf(result, roles, kind) {
   const { columns, rows, truncated } = result;
   const { x, values } = roles;
-  const scale = scaleOf(result, x, kind);
+  const axis = axisOf(result, roles, kind);
+  const { scale } = axis;
   const series = seriesOf(result, roles);
-  const { slots, skipped, repeated } = slotsOf(result, x, scale, series);
-  const hasGaps = kind === "line" && markGaps(slots, series, scale);
+  const { slots, skipped, repeated } = slotsOf(result, x, axis, series);
+  const hasGaps = kind === "line" && markGaps(slots, series, axis);
 
   const xName = visible(columns[x]?.name ?? "row");
   const notes = [...roles.notes];

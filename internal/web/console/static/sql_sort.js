@@ -1,4 +1,5 @@
 // Sorts rows as DuckDB's ORDER BY does, without rounding any value. Nulls come last in both directions.
+import { fieldsOf, isExactNumber, itemTypeOf } from "./sql_types.js";
 
 /** @import {Result} from "./sql_grid.js" */
 /**
@@ -62,25 +63,6 @@ function durationKey(text) {
 const bytesOf = (text) => text.replace(/\P{ASCII}/gu, (c) => String.fromCharCode(...new TextEncoder().encode(c)));
 
 /**
- * Returns the names and types of a struct's fields.
- * @param {string} type
- */
-function fieldsOf(type) {
-  const fields = [""];
-  let depth = 0;
-  for (const [part] of type.slice("STRUCT(".length, -1).matchAll(/"[^"]*"|'[^']*'|./gs)) {
-    depth += Number(part === "(") - Number(part === ")");
-    if (part === "," && depth === 0) fields.push("");
-    else fields[fields.length - 1] += part;
-  }
-
-  return fields.map((field) => {
-    const [, quoted, bare, fieldType] = field.trim().match(/^(?:"((?:[^"]|"")*)"|(\S+)) (.*)/s) ?? [];
-    return { name: quoted?.replaceAll('""', '"') ?? bare, type: fieldType ?? "" };
-  });
-}
-
-/**
  * Returns the function that makes the keys of a type's values.
  * @type {(type: string) => (value: unknown) => Key}
  */
@@ -91,18 +73,18 @@ function keyMaker(type) {
 
 /** @type {(type: string) => (value: unknown) => Key} */
 function valueKeyMaker(type) {
-  const [, itemType] = type.match(/^(.*)\[\d*\]$/s) ?? [];
+  const itemType = itemTypeOf(type);
   if (itemType) {
     const ofItem = keyMaker(itemType);
     return (value) => [value].flat().map(ofItem);
   }
-  const fields = type.startsWith("STRUCT(") ? fieldsOf(type) : [];
-  if (fields.length > 0 && fields.every(({ name }) => name)) {
+  const fields = fieldsOf(type);
+  if (fields.length > 0) {
     const makers = fields.map((field) => keyMaker(field.type));
-    return (value) => fields.map(({ name }, i) => makers[i](Object(value)[name]));
+    return (value) => fields.map(({ name }, i) => makers[i](Object(value)[Array.isArray(value) ? i : name]));
   }
 
-  if (/^(U?[A-Z]*INT|U?INTEGER|BIGNUM|DECIMAL\(.*)$/.test(type)) return (value) => scaled(String(value), maxScale);
+  if (isExactNumber(type)) return (value) => scaled(String(value), maxScale);
   if (/^(FLOAT|DOUBLE)$/.test(type)) return floatKey;
   if (/^(DATE|TIMESTAMP)/.test(type)) return (value) => timestampKey(String(value));
   if (/^(TIME|INTERVAL)/.test(type)) return (value) => durationKey(String(value));

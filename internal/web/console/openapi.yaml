@@ -374,10 +374,20 @@ components:
         fix: {type: string}
         message: {type: string}
       type: object
+    InspectNestedField:
+      properties:
+        path: {description: The names of the column and of the fields down to this one. Lists and maps add none., items: {type: string}, type: array}
+        type: {type: string}
+      type: object
     InspectRange:
       properties:
         end: {format: int64, type: integer}
         start: {format: int64, type: integer}
+      type: object
+    InspectRowCount:
+      properties:
+        at_most: {description: 'A query may count fewer, as after compaction or transactions.', type: boolean}
+        count: {format: int64, type: integer}
       type: object
     InspectSampledRow:
       properties:
@@ -891,6 +901,7 @@ components:
     TableColumns:
       properties:
         columns: {items: {$ref: '#/components/schemas/InspectColumn'}, type: array}
+        fields: {description: The fields of the structs within the columns., items: {$ref: '#/components/schemas/InspectNestedField'}, type: array}
         prefix: {description: 'Of the names of Kafka''s columns, such as offset.', type: string}
         warning: {description: Why the columns of the newest records may be missing., type: string}
       type: object
@@ -924,12 +935,14 @@ components:
       type: object
     TableSummary:
       properties:
-        bytes: {format: int64, type: integer}
+        bytes: {description: Of the current snapshot's data files., format: int64, type: integer}
         compaction: {$ref: '#/components/schemas/InspectCompaction'}
         files: {type: integer}
+        live_rows: {allOf: [{$ref: '#/components/schemas/InspectRowCount'}], description: What a query of the live table counts; absent if it is unknown.}
         problem: {type: string}
-        rows: {format: int64, type: integer}
+        rows: {description: In the copied table., format: int64, type: integer}
         stale: {allOf: [{$ref: '#/components/schemas/FreshnessReason'}], description: Absent while the table is within its target lag.}
+        stored_bytes: {description: Of all the table's files in the store; absent if it is unknown., format: int64, nullable: true, type: integer}
         table: {type: string}
         table_history: {allOf: [{$ref: '#/components/schemas/HistorywireHistory'}], description: 'The rows that have left the log, if it keeps them.'}
         target_lag_ms: {format: int64, type: integer}

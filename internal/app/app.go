@@ -239,6 +239,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		datadir.RecordStore(b.child.Dir(), &b.cfg)
 	}
 
+	p.users.GuardAgainstRewinds(p.mayLackSavedUsers)
 	b.auth.users.Store(p.users)
 	b.parts.Store(p)
 	p.run(ctx)

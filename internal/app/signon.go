@@ -36,3 +36,8 @@ func (a *authentication) checkAccounts(ctx context.Context, p *parts) {
 		a.running.Go(func() { a.signOn.Run(ctx, p.users, p.materializedViewOwners) })
 	}
 }
+
+// mayLackSavedUsers reports whether the recovery file may have later users than Redis. It has none without its key.
+func (p *parts) mayLackSavedUsers(ctx context.Context) bool {
+	return p.cfg.Storage.Remote.RecoveryFile.Key != "" && p.mayBeRewound() && !p.redisIsProven(ctx)
+}

@@ -31,7 +31,7 @@ var (
 	errOnline = &security.LoginError{Reason: "the provider has issued no refresh token, with which korvet notices removed users: " +
 		"an administrator must allow korvet's client the grant refresh_token and the scope offline_access"}
 	errProvider = fmt.Errorf("%w: try again later. The broker's log has the cause", sso.ErrProvider)
-	errNoRedis  = fmt.Errorf("%w: the broker cannot reach Redis, or is busy", security.ErrUnavailable)
+	errNoRedis  = fmt.Errorf("%w: the broker is busy, or cannot reach Redis or its store", security.ErrUnavailable)
 )
 
 // BeginSignOn sends the browser to the provider. After an error, which is meant for the visitor, it has not responded.

@@ -292,6 +292,20 @@ func TestASignInNeverTakesAnotherUsersName(t *testing.T) {
 	visitor{t, p.Brokers[0], "Cookie", b.cookies()}.await("GET /api/v1/topics/payroll", 403, "")
 }
 
+func TestAccountsWaitForTheStorageFormat(t *testing.T) {
+	p, _, _ := startWithProvider(t, harness.Profile{})
+	broker := p.Brokers[0]
+	broker.Stop()
+	p.Redis.Do("HSET", "korvet:meta", "format", "8")
+	broker.Launch()
+	broker.AwaitReady()
+
+	resp, _ := fetch(t, broker, `POST /api/v1/session {"user":"admin","password":"`+password+`"}`)
+	session := visitor{t, broker, "Cookie", resp.Cookies()[0].Name + "=" + resp.Cookies()[0].Value}
+	session.await(`POST /api/v1/account/passwords {"label":"psql"}`, 409, "korvet upgrade")
+	session.await("GET /login/sso", 409, "korvet upgrade")
+}
+
 // The next check begins at a multiple of five minutes.
 func TestARemovedUserLosesAccessWithTheDefaultInterval(t *testing.T) {
 	p, _, idp := startWithProvider(t, harness.Profile{})

@@ -83,7 +83,7 @@ func (s *Store) SignIn(ctx context.Context, name string, a Account, lifetime tim
 	}
 
 	key := []byte(rand.Text())
-	err = s.hash.Update(ctx, func(fields map[string]string) (map[string]string, error) {
+	err = s.updateRoutinely(ctx, func(fields map[string]string) (map[string]string, error) {
 		u, err := userFor(fields, name, a)
 		if err != nil {
 			return nil, err

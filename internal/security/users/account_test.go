@@ -1,6 +1,7 @@
 package users
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -210,6 +211,29 @@ func TestOnlyUsersOnWhomSomethingDependsAreChecked(t *testing.T) {
 	}
 	f.signIn(s, "idle", "new")
 	f.signIn(s, "idle", "")
+}
+
+func TestNoRoutineWriteHidesARewindOfRedis(t *testing.T) {
+	f := newFixture(t)
+	s := f.open()
+	mayBeRewound := false
+	s.GuardAgainstRewinds(func(context.Context) bool { return mayBeRewound })
+	f.signIn(s, "cy", "t1")
+	f.pass(5*time.Minute, s)
+	checks := f.claim(s, nil)
+
+	mayBeRewound = true
+	f.pass(5*time.Minute, s)
+	revision := f.redis.Text("HGET", "users", ":rev")
+	_, _, signInErr := s.SignIn(t.Context(), "dan", accountOf("dan", "t"), time.Hour)
+	_, _, passwordErr := s.CreatePassword(t.Context(), "cy", "test", time.Hour)
+	_, claimErr := s.ClaimChecks(t.Context(), Schedule{Since: f.now, Limit: 1})
+	finishErr := s.FinishChecks(t.Context(), []Outcome{{checks[0], Confirmed, checks[0].Account}})
+	for i, err := range []error{signInErr, passwordErr, claimErr, finishErr} {
+		if !errors.Is(err, security.ErrUnavailable) || f.redis.Text("HGET", "users", ":rev") != revision {
+			t.Errorf("write %d: got %v", i, err)
+		}
+	}
 }
 
 func TestACopyOfRedisCannotForgeTheSessionOfAnAccount(t *testing.T) {

@@ -88,7 +88,7 @@ func (s *Store) ClaimChecks(ctx context.Context, schedule Schedule) (checks []Ch
 		return nil, nil
 	}
 
-	err = s.hash.Update(ctx, func(fields map[string]string) (map[string]string, error) {
+	err = s.updateRoutinely(ctx, func(fields map[string]string) (map[string]string, error) {
 		checks = nil
 		now := s.now()
 		return editRecords(fields, due, func(name string, u *user) error {
@@ -115,11 +115,13 @@ func (s *Store) FinishChecks(ctx context.Context, outcomes []Outcome) error {
 		byUser[o.User] = o
 	}
 
-	return s.changeUsers(ctx, slices.Collect(maps.Keys(byUser)), func(name string, u *user) error {
-		if u.Account != nil {
-			u.Account.finishCheck(byUser[name], s.now())
-		}
-		return nil
+	return s.updateRoutinely(ctx, func(fields map[string]string) (map[string]string, error) {
+		return editRecords(fields, slices.Collect(maps.Keys(byUser)), func(name string, u *user) error {
+			if u.Account != nil {
+				u.Account.finishCheck(byUser[name], s.now())
+			}
+			return nil
+		})
 	})
 }
 

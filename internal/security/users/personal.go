@@ -115,7 +115,7 @@ func (s *Store) CreatePassword(ctx context.Context, name, label string, lifetime
 	now := s.now()
 	created := Password{ID: strings.ToLower(rand.Text()), Label: label, Created: now.UnixMilli(), Expires: now.Add(lifetime).UnixMilli()}
 	secret = personalPrefix + rand.Text()
-	err := s.hash.Update(ctx, func(fields map[string]string) (map[string]string, error) {
+	err := s.updateRoutinely(ctx, func(fields map[string]string) (map[string]string, error) {
 		if decodeUser(fields[userPrefix+name]) == nil {
 			return nil, errNotStored
 		}
@@ -151,12 +151,11 @@ func (u *user) addPassword(p Password, secret string, now time.Time) error {
 
 // RevokePassword deletes a personal password, which also ends its tokens and connections. It works with Redis full.
 func (s *Store) RevokePassword(ctx context.Context, name, id string) (revoked Password, _ error) {
-	err := s.changeUsers(ctx, []string{name}, func(_ string, u *user) error {
+	err := s.changeUser(ctx, name, func(u *user) {
 		if i := slices.IndexFunc(u.Passwords, func(p personalPassword) bool { return p.ID == id }); i >= 0 {
 			revoked = u.Passwords[i].Password
 			u.Passwords = slices.Delete(u.Passwords, i, i+1)
 		}
-		return nil
 	})
 	if err == nil && revoked.ID == "" {
 		return revoked, ErrNoPassword

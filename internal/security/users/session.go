@@ -106,7 +106,7 @@ func (s *Store) EndSession(ctx context.Context, token string) error {
 		return nil
 	}
 
-	return s.changeUsers(ctx, []string{claims.Subject}, func(_ string, u *user) error {
+	return s.changeUser(ctx, claims.Subject, func(u *user) {
 		switch {
 		case u.ID != known.ID: // deleted and created again meanwhile
 		case u.Account != nil:
@@ -114,6 +114,5 @@ func (s *Store) EndSession(ctx context.Context, token string) error {
 		default:
 			u.LoggedOut.add(claims.ID, int64(*claims.Expiry), s.now().Unix())
 		}
-		return nil
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -43,6 +42,8 @@ type Store struct {
 	hashing chan struct{}
 
 	superUsers []string
+	// mayBeRewound is set by GuardAgainstRewinds.
+	mayBeRewound func(context.Context) bool
 }
 
 // NewStore returns a store for the hash that o names. Logins are unavailable unless Run keeps it current.
@@ -140,65 +141,6 @@ func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[strin
 		return writes, nil
 	})
 	return rejected, err
-}
-
-func countUsers(fields map[string]string) (count int) {
-	for field := range fields {
-		if strings.HasPrefix(field, userPrefix) {
-			count++
-		}
-	}
-	return count
-}
-
-// checkRoom fails if the hash is too large for another account or personal password.
-func checkRoom(fields map[string]string) error {
-	size := 0
-	for _, record := range fields {
-		size += len(record)
-	}
-	if size > maxHashBytes {
-		return Refusal(fmt.Sprintf("the users take more than %d MiB: delete some, or let the provider send fewer groups",
-			maxHashBytes>>20))
-	}
-	return nil
-}
-
-// Refusal is a request that the store does not grant. Its text is meant for the user who has made it.
-type Refusal string
-
-func (r Refusal) Error() string { return string(r) }
-
-// changeUsers edits the records of some users in one write, and skips those that do not exist. edit is called again if
-// a record has changed meanwhile.
-func (s *Store) changeUsers(ctx context.Context, names []string, edit func(name string, u *user) error) error {
-	return s.hash.Update(ctx, func(fields map[string]string) (map[string]string, error) {
-		return editRecords(fields, names, edit)
-	})
-}
-
-// editRecords returns the fields that edit has changed.
-func editRecords(fields map[string]string, names []string, edit func(name string, u *user) error) (map[string]string, error) {
-	writes := map[string]string{}
-	for _, name := range names {
-		field := userPrefix + name
-		u := decodeUser(fields[field])
-		if u == nil {
-			continue
-		}
-		if err := edit(name, u); err != nil {
-			return nil, err
-		}
-
-		record, err := u.encode()
-		if err != nil {
-			return nil, err
-		}
-		if record != fields[field] {
-			writes[field] = record
-		}
-	}
-	return writes, nil
 }
 
 // keepSuperUser returns the super users that writes delete, if none would be left. Users of the provider do not count,

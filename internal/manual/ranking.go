@@ -32,7 +32,7 @@ func DefaultRanking() Ranking {
 		StopWords: strings.Fields(`a about an and are as at be by can could do does for from get how i if in into is it me my of
 			on or our s should so t that the their there this to want was we what when where which who why will with would you your`),
 		Related: map[string]string{
-			"keep": "retention", "forever": "retention", "year": "retention", "years": "retention", "ttl": "retention",
+			"keep": "retention", "ttl": "retention",
 			"availability": "replicated", "ha": "replicated", "gdpr": "erasing", "encryption": "tls", "ssl": "tls",
 			"docker": "containers", "k8s": "kubernetes", "cdc": "debezium",
 		},

@@ -11,7 +11,9 @@ import (
 // GuardAgainstRewinds postpones sign-ins, checks and new personal passwords while Redis may lack changes that the
 // recovery file has. That file is restored only over users that nobody has changed since, so one routine write would
 // bring back a deleted user or an old password for good. It must be called before the store is used.
-func (s *Store) GuardAgainstRewinds(mayBeRewound func(context.Context) bool) { s.mayBeRewound = mayBeRewound }
+func (s *Store) GuardAgainstRewinds(mayBeRewound func(context.Context) bool) {
+	s.mayBeRewound = mayBeRewound
+}
 
 var errMayBeRewound = fmt.Errorf("%w: Redis has not been compared with the object store yet", security.ErrUnavailable)
 

@@ -43,9 +43,10 @@ func (c *cluster) register(subject, text string, references ...sr.SchemaReferenc
 	return id
 }
 
-func (c *cluster) purge(subject string, version int) {
+func (c *cluster) purge(subject string, versions ...int) {
 	c.t.Helper()
-	_, err := schemas.Registry{Client: c.registry()}.Delete(c.t.Context(), subject, version, true)
+	deletion := schemas.Deletion{All: len(versions) == 0, Versions: versions, Permanent: true}
+	_, err := schemas.Registry{Client: c.registry()}.Delete(c.t.Context(), subject, deletion)
 	check(c.t, err)
 }
 
@@ -117,7 +118,7 @@ func TestPlanAndStatusNameEverySubjectThatWouldFailTheCutover(t *testing.T) {
 	p.from.fill("rides", 1, 3)
 	own := p.to.register("tried-value", `"long"`)
 	purged := p.to.register("forgotten", `"double"`)
-	p.to.purge("forgotten", 0)
+	p.to.purge("forgotten")
 	rules := object{"encodingRules": []object{
 		{"name": "seal", "kind": "TRANSFORM", "mode": "WRITEREAD", "type": "ENCRYPT_PAYLOAD", "disabled": false},
 	}}
@@ -199,7 +200,7 @@ func TestSubjectsThatAreRegisteredAnewAreFollowedOrReported(t *testing.T) {
 	})
 
 	for _, subject := range []string{"t-value", "part", "gone"} {
-		p.from.purge(subject, 0)
+		p.from.purge(subject)
 	}
 	registerBoth("b")
 	check(t, o.FromRegistry.ResetCompatibility(t.Context(), "t-key")[0].Err)
@@ -215,7 +216,7 @@ func TestSubjectsThatAreRegisteredAnewAreFollowedOrReported(t *testing.T) {
 	expectError(t, end(true), "canceled")
 
 	p.from.purge("t-key", 2)
-	p.from.purge("t-value", 0)
+	p.from.purge("t-value")
 	p.from.register("t-value", `"bytes"`)
 	expectLines(t, "after changes that no run has seen", p.status(o).Problems,
 		"`korvet schemas delete t-key --version 2`", "`korvet schemas delete t-value --version 1 --permanent`")

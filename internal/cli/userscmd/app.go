@@ -30,7 +30,8 @@ import (
 type appFlags struct {
 	broker  connection.Flags
 	app     useradmin.Application
-	choice  useradmin.Choice
+	acls    choiceFlag
+	choice  useradmin.Choice // of acls
 	dir     string
 	json    bool
 	timeout time.Duration
@@ -61,7 +62,7 @@ topics. A name that ends in * stands for all that begin so. 'korvet acls' change
 	flags.StringArrayVar(&f.app.Read, "read", nil, "`topics` that it may read and query")
 	flags.StringArrayVar(&f.app.Groups, "group", nil, "consumer group `name` that it may use; repeatable")
 	flags.StringArrayVar(&f.app.TransactionalIDs, "transactional-id", nil, "transactional `id` that it may use; repeatable")
-	defineChoice(flags, &f.choice)
+	f.acls.define(flags)
 	flags.StringVar(&f.dir, "dir", "", "write the settings to private files in this `directory`, instead of printing them")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit of the command")
@@ -76,6 +77,10 @@ func (f *appFlags) run(ctx context.Context, e *process.Env, typedName string) er
 	bindings, warnings, err := f.app.ACLs()
 	if err != nil {
 		return usage.Error(err)
+	}
+	f.choice, err = f.acls.parse()
+	if err != nil {
+		return err
 	}
 	for _, warning := range slices.Concat(nameWarnings, warnings) {
 		e.Warn(warning)

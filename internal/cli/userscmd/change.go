@@ -39,14 +39,19 @@ func (a userAction) command(e *process.Env) *cobra.Command {
 	if a.password {
 		password.define(cmd.Flags())
 	}
-	var choice useradmin.Choice
+	var acls choiceFlag
 	if a.choosesACLs {
-		defineChoice(cmd.Flags(), &choice)
+		acls.define(cmd.Flags())
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if len(args) != 1 { // not quoted: the second might be a password
 			return usage.Errorf("%s takes one user name", cmd.CommandPath())
 		}
+		choice, err := acls.parse()
+		if err != nil {
+			return err
+		}
+
 		name := args[0]
 		if a.skipError == useradmin.ErrExists {
 			var warnings []string
@@ -88,11 +93,19 @@ func (a userAction) command(e *process.Env) *cobra.Command {
 	return cmd
 }
 
-func defineChoice(flags *pflag.FlagSet, choice *useradmin.Choice) {
-	flags.Func("acls", "`keep|delete` the ACLs that allow something to this name", func(text string) (err error) {
-		*choice, err = useradmin.ParseChoice(text)
-		return err
-	})
+// choiceFlag says what becomes of the ACLs of a user's name.
+type choiceFlag struct{ text string }
+
+func (f *choiceFlag) define(flags *pflag.FlagSet) {
+	flags.StringVar(&f.text, "acls", "", "`keep|delete` the ACLs that allow something to this name")
+}
+
+func (f *choiceFlag) parse() (useradmin.Choice, error) {
+	choice, err := useradmin.ParseChoice(f.text)
+	if err != nil {
+		return choice, usage.Errorf("--acls %v", err)
+	}
+	return choice, nil
 }
 
 func withChoiceAdvice(err error) error {

@@ -271,7 +271,7 @@ func TestAViewsTableFollowsItsDeclarations(t *testing.T) {
 	v.write("2", []byte(`{"a":2.5,"b":"x","c":8,"s":{"z":4},"l":[0.5]}`))
 	v.write("4", nil)
 
-	const rows, want = "SELECT concat_ws(' ', later, a, b, c + 0, s, l) FROM TABLE ORDER BY a",
+	const rows, want = "SELECT concat_ws(' ', later, a, b, c + 0, s, l::VARCHAR) FROM TABLE ORDER BY a",
 		"x 1.0 1.50 7 {'y': 2, 'z': 3} [1.0]\n2.5 x 8 {'y': NULL, 'z': 4} [0.5]"
 	v.expect(rows, want)
 	v.expectCopied(rows, want)

@@ -3,6 +3,7 @@ package harness
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -28,6 +29,12 @@ func InstalledDuckDB(t testing.TB) string {
 		return dir
 	}
 	return filepath.Join(install(t, "readers", "cli"), "duckdb")
+}
+
+// IsDuckDBConflict reports whether a statement failed because another commit came first. DuckDB passes on the catalog's
+// status, unless it has reloaded the table and found that it cannot apply the statement again.
+func IsDuckDBConflict(output string) bool {
+	return strings.Contains(output, "409") || strings.Contains(output, "conflicts with a concurrent commit")
 }
 
 // TPCGenerator installs a DuckDB that can generate the data and queries of TPC-H and TPC-DS, and returns its command.

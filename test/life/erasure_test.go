@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables/manifest"
+	"github.com/korvet-io/korvet/test/harness"
 	"github.com/korvet-io/korvet/test/tablefiles"
 )
 
@@ -27,7 +28,7 @@ func (w *world) deleteCustomer(t *topic, r *rand.Rand) string {
 	w.t.Log("    korvet sql", statement)
 	w.await("the DELETE", func() error {
 		out, err := w.run(w.duckDB, "sql", statement, "-b", w.contact.Addr, "--catalog", w.contact.URL(""))
-		if err != nil && strings.Contains(out, "409") {
+		if err != nil && harness.IsDuckDBConflict(out) {
 			return pending("%v", err) // the guide says to repeat a statement that conflicts with a copy or a merge
 		}
 		return err

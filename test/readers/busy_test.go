@@ -414,7 +414,8 @@ func (b *busy) acts(e *engine, n int, do func(*busy, *engine, int) error, every 
 			return true
 		}
 		between := func(text string) bool { return strings.Contains(err.Error(), text) }
-		if !slices.ContainsFunc(slices.Concat(repeated, conflictErrors), between) || tried == 20 {
+		conflict := harness.IsDuckDBConflict(err.Error()) || slices.ContainsFunc(slices.Concat(repeated, conflictErrors), between)
+		if !conflict || tried == 20 {
 			b.violation("commit %d of %s, tried %d times: %w", n, e.name, tried, err)
 			return false
 		}

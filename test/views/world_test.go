@@ -219,7 +219,7 @@ func (u *user) deleteRows(table, condition string) {
 			"-b", u.broker.Addr, "--catalog", u.broker.URL(""))
 		cmd.Env = append(os.Environ(), "KORVET_SQL_DUCKDB_DIR="+harness.InstalledDuckDB(u.t))
 		out, err := cmd.CombinedOutput()
-		if err != nil && !strings.Contains(string(out), "409") {
+		if err != nil && !harness.IsDuckDBConflict(string(out)) {
 			u.t.Fatalf("%v: %s", err, out)
 		}
 		return err

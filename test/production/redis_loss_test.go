@@ -39,7 +39,7 @@ type lossPlan struct {
 		Offsets []struct{ Offset int64 }
 	}
 	Hashes []lossHash
-	Backup *struct{ Location string }
+	Backup *struct{ Location string } `json:"recovery_file"`
 }
 
 type lossHash struct {

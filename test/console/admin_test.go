@@ -163,7 +163,7 @@ func refuseAdministration(b tab, a api) {
 }
 
 func removeUser(b tab, a api) {
-	for _, path := range []string{"/quotas", "/acls?q=ord&sort=-permission", "/users"} {
+	removeFirst := func(path string) {
 		b.visit(path)
 		b.click("tr:first-child button", "Delete")
 		b.see("#remove h2", markup)
@@ -171,9 +171,16 @@ func removeUser(b tab, a api) {
 		b.submit("#remove")
 		b.await("the page to reload", `() => !window.beforeReload && document.readyState === "complete"`)
 	}
+
+	removeFirst("/quotas")
 	a.expect("GET /quotas", 200, `"total":0`)
+
+	removeFirst("/acls?q=ord&sort=-permission")
 	a.expect("GET /acls?q=ord", 200, `"ALLOW"`, `"total":1`)
+
+	removeFirst("/users")
 	a.expect("GET /users", 200, `"super_user":true`, `"total":1`)
+	a.expect("GET /acls?q=ord", 200, `"total":0`) // the dialog deletes the user's ACLs too
 }
 
 func TestTypedNamesTakeEffectOrHaveAWarning(t *testing.T) {

@@ -85,6 +85,13 @@ func (w *world) recreate(t *topic, r *rand.Rand) {
 
 	w.pause()
 	w.restartClients()
+	w.giveColumns(w.model[t.name])
+}
+
+// giveColumns writes a new topic's first value, without which no view can name its columns. A round of traffic may have
+// only tombstones and aborted records. The customer is a new one, so that no tombstone follows.
+func (w *world) giveColumns(t *topic) {
+	must(w.t, w.traffic.sendOne(w.t.Context(), t, w.newName("customer")))
 }
 
 // changeSetting changes a setting that must not change what readers get.

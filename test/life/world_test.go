@@ -84,6 +84,7 @@ func newWorld(t *testing.T, seed uint64, machines int, duckDB []string) *world {
 
 	for _, name := range allTopics {
 		w.create(name, r)
+		w.giveColumns(w.model[name])
 	}
 	return w
 }

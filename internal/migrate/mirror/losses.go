@@ -39,10 +39,17 @@ func (m *Move) chosen(t *topic) map[string]string {
 	return implied
 }
 
-// inheritedLimits describes the source's settings that remove records from a mirror with a retention of its own.
-func inheritedLimits(topic string, from migrate.Settings, overrides []string) (notes []string) {
+// retentionNotes describes where a mirror with a retention of its own does something else than that: the retention has
+// no effect, or the source's settings remove records as well. These are no errors, because one --config covers all topics.
+func retentionNotes(topic string, from, to migrate.Settings) (notes []string) {
+	overrides := topicconfig.SplitList(to.Values[topicconfig.MirrorOverrides])
 	if !topicconfig.OwnRetention(overrides) {
 		return nil
+	}
+
+	effective := topicconfig.Described(topic, to.Values)
+	if err := effective.CheckRetention(to.Select(overrides)); err != nil {
+		add(&notes, "topic %s: %v", topic, err)
 	}
 
 	note := func(name, cure string) {

@@ -63,6 +63,32 @@ func TestInheritedLimitsOfAMirrorWithItsOwnRetentionAreNamed(t *testing.T) {
 	}
 }
 
+func TestARetentionThatACompactedMirrorIgnoresIsNamed(t *testing.T) {
+	parallel(t)
+	p := startPair(t)
+	p.from.create("existing", 1, "cleanup.policy=compact")
+	p.from.create("new", 1, "cleanup.policy=compact")
+	p.from.create("plain", 1)
+	check(t, p.catchUp(p.options("existing")))
+
+	var notices []string
+	o := p.options("*")
+	o.Configs = configs("retention.ms=86400000")
+	o.OnNotice = func(text string) { notices = append(notices, text) }
+	plan, err := p.open(o).Plan(bounded(t))
+	check(t, err)
+	check(t, p.catchUp(o))
+
+	const idle = ": retention.ms would have no effect, because the topic is only compacted"
+	for _, lines := range [][]string{plan.Notes, notices} {
+		expectLine(t, lines, "topic existing"+idle)
+		expectLine(t, lines, "topic new"+idle)
+		if all := strings.Join(lines, "\n"); strings.Contains(all, "topic plain"+idle) {
+			t.Errorf("the retention of a topic that is not compacted is called idle:\n%s", all)
+		}
+	}
+}
+
 func TestAMoveNamesTheHistoryThatItLeaves(t *testing.T) {
 	parallel(t)
 	p := pair{t, startTiered(t), start(t)}

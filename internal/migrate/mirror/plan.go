@@ -123,8 +123,11 @@ func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
 		}
 		p.addTopic(c)
 
-		overrides := topicconfig.SplitList(m.overriding(t)[topicconfig.MirrorOverrides])
-		p.Notes = append(p.Notes, inheritedLimits(t.name, c.from, overrides)...)
+		planned := map[string]string{}
+		for _, values := range []map[string]string{c.values, c.configs, m.overriding(t)} {
+			maps.Copy(planned, values)
+		}
+		p.Notes = append(p.Notes, retentionNotes(t.name, c.from, migrate.Settings{Values: planned})...)
 	}
 	return nil
 }

@@ -128,11 +128,11 @@ func (f *settingsFollower) follow(ctx context.Context, mirrors []topic) error {
 	var problems []error
 	for _, name := range list {
 		err := cmp.Or(from[name].Err, to[name].Err)
-		overrides := topicconfig.SplitList(to[name].Values[topicconfig.MirrorOverrides])
-		if notes := inheritedLimits(name, from[name], overrides); len(notes) > 0 {
+		if notes := retentionNotes(name, from[name], to[name]); len(notes) > 0 {
 			f.notices.add("limits "+name, "%s", strings.Join(notes, "; "))
 		}
 
+		overrides := topicconfig.SplitList(to[name].Values[topicconfig.MirrorOverrides])
 		changes, _ := differences(from[name], to[name], overrides)
 		isNew := len(changes) > 0 && !maps.Equal(changes, f.applied[name])
 		if err == nil && isNew && topicconfig.Mirror(to[name].Values) {

@@ -83,15 +83,16 @@ func TestAnErasureReportsTheViewsThatItCannotClean(t *testing.T) {
 	u.run("CREATE MATERIALIZED VIEW hourly AS SELECT date_trunc('hour', placed_at) AS hour, email AS buyer FROM orders GROUP BY ALL")
 	u.expire()
 	u.produce("orders", purchase(ann, "12:00"))
+	u.run("REFRESH MATERIALIZED VIEW hourly") // The deletion of that hour's row leaves a tombstone, which only a search checks.
 	u.run("CREATE MATERIALIZED VIEW failing AS SELECT max(email) AS email, 1 / count(*) AS share FROM orders")
 
 	u.deleteRows("orders", "email = '"+ann+"'")
-	if got := u.erase("orders"); got != "[failing hourly] [views/failing views/hourly]" {
+	if got := u.erase("orders"); got != "[failing hourly] [views/failing views/hourly tombstones/hourly]" {
 		t.Errorf("the erasure reports %s", got)
 	}
 
 	u.run("DROP MATERIALIZED VIEW failing")
-	if got := u.erase("orders", `--filter=value.email == "`+ann+`"`); got != "[hourly] [check/hourly]" {
+	if got := u.erase("orders", `--filter=value.email == "`+ann+`"`); got != "[hourly] [check/hourly tombstones/hourly]" {
 		t.Errorf("the erasure reports %s", got)
 	}
 

@@ -155,6 +155,28 @@ func (u *user) expire() {
 	u.alter("orders", "retention.ms", "-1")
 }
 
+func TestRecordsThatExpireBeforeTheirCopyCountAsExpired(t *testing.T) {
+	u := start(t, harness.Profile{Args: []string{"--korvet.storage.worker.tick-interval=200ms"}})
+	u.createTable("orders", 2, decimalTotals, "retention.ms=-1", "remote.storage.iceberg.retention.ms=-2", "remote.log.copy.disable=true")
+	u.produce("orders", order(1, "10:05", "DE", "4700"), order(2, "10:20", "DE", "68.9"))
+	u.run(createRevenue, "CREATE MATERIALIZED VIEW copy WITH (refresh = '1s') AS SELECT order_id, placed_at FROM orders")
+
+	u.expire()
+	u.run("REFRESH MATERIALIZED VIEW copy")
+	u.expect("0", "SELECT count(*) FROM copy")
+
+	u.produce("orders", order(3, "10:30", "DE", "10"), order(4, "12:00", "DE", "2"))
+	const want = "10 DE 4768.90; 12 DE 2.00"
+	u.run("REFRESH MATERIALIZED VIEW revenue")
+	u.expect(want, readRevenue)
+
+	u.alter("orders", "remote.log.copy.disable", "false")
+	u.broker.Kill9()
+	u.broker.Restart()
+	u.run("REFRESH MATERIALIZED VIEW revenue")
+	u.expect(want, readRevenue)
+}
+
 func TestAPeriodIsFinalOnceItsRowsExpire(t *testing.T) {
 	u := start(t, harness.Profile{Args: []string{"--korvet.storage.worker.tick-interval=200ms"}})
 	u.createTable("orders", 2, decimalTotals, "retention.ms=-1", "remote.storage.iceberg.retention.ms=-2", "segment.ms=1000")

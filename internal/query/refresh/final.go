@@ -85,13 +85,13 @@ func (j *job) checkFinalSources() error {
 	return nil
 }
 
-// expiredOffsets returns a row of VALUES for each partition in which retention has removed rows. Those that DeleteRecords has
-// removed count as deleted instead.
+// expiredOffsets returns a row of VALUES for each range of offsets whose rows retention has removed. Those that DeleteRecords
+// has removed count as deleted instead.
 func (j *job) expiredOffsets() (rows []string) {
 	for _, s := range j.sources {
 		for partition, log := range s.position.Logs {
-			if log.Start > log.Trimmed {
-				rows = append(rows, fmt.Sprintf("('%s%d', %d::BIGINT, %d::BIGINT)", s.label(), partition, log.Trimmed, log.Start-1))
+			for _, expired := range log.Expired() {
+				rows = append(rows, fmt.Sprintf("('%s%d', %d::BIGINT, %d::BIGINT)", s.label(), partition, expired.Start, expired.End-1))
 			}
 		}
 	}

@@ -93,7 +93,7 @@ func growthOf(before, now overlay.Position) growth {
 		switch {
 		case log.History != was.History && was.End > 0, log.End < was.End:
 			return replaced
-		case log.Start != was.Start || log.Trimmed != was.Trimmed, log.End > was.End && now.IsCompacted:
+		case log.Start != was.Start || log.Trimmed != was.Trimmed || log.Missed != was.Missed, log.End > was.End && now.IsCompacted:
 			g = max(g, thinned)
 		case log.End > was.End:
 			g = max(g, appended)

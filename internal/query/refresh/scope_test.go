@@ -20,6 +20,7 @@ func TestAChangeOfATableIsNeverUnderrated(t *testing.T) {
 		"a first leader":          {func(p *overlay.Position) { p.Logs[1] = overlay.Log{End: 1, History: "b"} }, appended},
 		"a commit":                {func(p *overlay.Position) { p.Version++ }, thinned},
 		"retention":               {func(p *overlay.Position) { p.Logs[0].Start++ }, thinned},
+		"retention before a copy": {func(p *overlay.Position) { p.Logs[0].Missed.End++ }, thinned},
 		"DeleteRecords":           {func(p *overlay.Position) { p.Logs[0].Trimmed++ }, thinned},
 		"a record of an old key":  {func(p *overlay.Position) { p.Logs[0].End++; p.IsCompacted = true }, thinned},
 		"a rewind":                {func(p *overlay.Position) { p.Logs[0].End-- }, replaced},

@@ -18,7 +18,11 @@ func (j *job) positionNow() overlay.Position {
 	position := overlay.Position{Version: j.base.Snapshot(), IsCompacted: j.topic.Config.Compact}
 	for i := range j.logs {
 		log := &j.logs[i]
-		position.Logs = append(position.Logs, log.between(log.tableStart, log.end))
+		shown := log.between(log.tableStart, log.end)
+		if tableEnd := j.base.Ends[log.number]; tableEnd < log.from {
+			shown.Missed = overlay.Range{Start: tableEnd, End: log.from}
+		}
+		position.Logs = append(position.Logs, shown)
 	}
 	return position
 }

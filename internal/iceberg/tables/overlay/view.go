@@ -54,8 +54,24 @@ type Log struct {
 	Start, End int64
 	// Trimmed is the offset below which DeleteRecords has removed the rows. Retention has removed those from there to Start.
 	Trimmed int64
+	// Missed has no rows either: its records have left the log before their copy. It begins at the copied table's end.
+	Missed Range
 	// History is the same for as long as no offset can have got another record.
 	History string
+}
+
+// Range is the offsets in [Start, End).
+type Range struct{ Start, End int64 }
+
+// Expired returns the offsets whose rows retention has removed, and not DeleteRecords.
+func (l Log) Expired() (ranges []Range) {
+	for _, gone := range []Range{{0, l.Start}, l.Missed} {
+		gone.Start = max(gone.Start, l.Trimmed)
+		if gone.Start < gone.End {
+			ranges = append(ranges, gone)
+		}
+	}
+	return ranges
 }
 
 // Form says where the files of a view are.

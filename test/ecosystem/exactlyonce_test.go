@@ -133,7 +133,9 @@ func (w *wordCount) checkTable() {
 		}
 		return nil
 	})
-	out, err := exec.Command(python, "-B", "../readers/python/query.py", w.broker.URL("/iceberg"), query).CombinedOutput()
+	cmd := exec.Command(python, "-B", "../readers/python/query.py", w.broker.URL("/iceberg"), query)
+	cmd.Stderr = w.t.Output()
+	out, err := cmd.Output()
 	var rows []struct {
 		Word           string
 		Updates, Count int

@@ -1,3 +1,6 @@
+import static org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD;
+import static org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
+
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Properties;
@@ -39,9 +42,19 @@ public final class WordCount {
                 ended.countDown();
             }
         });
+        streams.setUncaughtExceptionHandler(error -> hasLostItsSubscription(error) ? REPLACE_THREAD : SHUTDOWN_CLIENT);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(Duration.ofSeconds(20))));
         streams.start();
         ended.await();
+    }
+
+    /**
+     * Recognizes a race in the client of streams groups. A thread whose commit was refused unsubscribes and subscribes again. If a
+     * heartbeat is fenced in between, the client completes the first step after the second. Any other error ends the application.
+     */
+    private static boolean hasLostItsSubscription(Throwable error) {
+        return error.getCause() instanceof IllegalStateException cause
+            && String.valueOf(cause.getMessage()).startsWith("Consumer is not subscribed to any topics");
     }
 
     static StreamsBuilder topology(String input, String output) {

@@ -80,7 +80,9 @@ func (g *guest) logs() string {
 func (g *guest) boot() {
 	const forEmulation = "no_timer_check tsc=reliable cryptomgr.notests init_on_alloc=0 mitigations=off norandmaps " +
 		"systemd.default_device_timeout_sec=600 systemd.default_timeout_start_sec=600"
-	qemu := exec.Command("qemu-system-x86_64", "-accel", "tcg", "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt", "-m", "2048",
+	// DuckDB needs x86-64-v3. Linux does not boot on QEMU's xsave without xsaveopt.
+	const cpu = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+xsave,+xsaveopt,+avx,+avx2,+bmi1,+bmi2,+fma,+f16c,+movbe,+abm"
+	qemu := exec.Command("qemu-system-x86_64", "-accel", "tcg", "-cpu", cpu, "-m", "2048",
 		"-nodefaults", "-display", "none", "-no-reboot", "-device", "virtio-rng-pci", "-serial", "file:"+g.consoleFile(),
 		"-kernel", guestFile(g.t, "vmlinuz"), "-initrd", guestFile(g.t, "initrd.img"),
 		"-append", "root=/dev/vda console=ttyS0 quiet net.ifnames=0 "+forEmulation,

@@ -28,7 +28,7 @@ func newInstall(e *process.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "install",
 		Short: "Install DuckDB " + install.Version + " and its extensions for korvet",
-		Long: `Download DuckDB's shell and the extensions avro, httpfs and iceberg, about 50 MB, verify them, and put them into
+		Long: `Download DuckDB's shell and the extensions avro, httpfs and iceberg, about 60 MB, verify them, and put them into
 a folder of korvet's. 'korvet sql' and running brokers find them there. A second run repairs the installation if needed.
 
 The folder is korvet/duckdb in your data directory. For root it is ` + install.SystemDir + `, which serves all users.`,

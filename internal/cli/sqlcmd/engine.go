@@ -20,7 +20,8 @@ import (
 func chooseEngine(ctx context.Context, e *process.Env, session *duckdb.Session) (onBroker bool, missing error) {
 	dir := e.Variable(duckdbinstall.DirVariable)
 	session.Installation, missing = duckdb.Find(dir, session.Vars)
-	if !errors.Is(missing, install.ErrNotInstalled) {
+	canInstall := errors.Is(missing, install.ErrNotInstalled)
+	if !canInstall && !errors.Is(missing, install.ErrOldProcessor) {
 		return false, missing
 	}
 
@@ -32,7 +33,7 @@ func chooseEngine(ctx context.Context, e *process.Env, session *duckdb.Session) 
 		missing = fmt.Errorf("%w\nthe broker cannot run the query either: %w", missing, refusal)
 	}
 
-	if !session.InIsTerminal || !output.IsTerminal(e.Err) {
+	if !canInstall || !session.InIsTerminal || !output.IsTerminal(e.Err) {
 		return false, missing
 	}
 	fmt.Fprintf(e.Err, "korvet sql needs DuckDB %s. Download it now? [Y/n] ", install.Version)

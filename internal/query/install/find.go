@@ -28,7 +28,7 @@ const (
 // extensions are those that DuckDB needs to read the tables.
 var extensions = []string{"avro", "httpfs", "iceberg"}
 
-// ErrNotInstalled is wrapped by the errors of Find.
+// ErrNotInstalled is wrapped by the errors of Find that an installation would cure.
 var ErrNotInstalled = errors.New("DuckDB " + Version + " is not installed")
 
 // Installation has two absolute paths in one folder.
@@ -38,8 +38,12 @@ type Installation struct {
 }
 
 // Find returns the installation in dir. If dir is empty, it looks in the user's data folder and then in SystemDir. It
-// starts no process, and its error says which command to run.
+// starts no process, and its error names the cure.
 func Find(dir string) (Installation, error) {
+	if err := checkProcessor(); err != nil {
+		return Installation{}, err
+	}
+
 	dirs := []string{dir}
 	if dir == "" {
 		dirs = defaultDirs()

@@ -30,6 +30,10 @@ type Options struct {
 // Install puts DuckDB into a folder, unless it works there already, and reports whether it has changed anything. Find
 // sees either a complete installation or none, whatever ends the call. Concurrent calls take turns.
 func Install(ctx context.Context, o Options) (_ Installation, changed bool, err error) {
+	if err := checkProcessor(); err != nil {
+		return Installation{}, false, err
+	}
+
 	o.wheels, err = wheelsFor(ThisSystem)
 	if err != nil {
 		return Installation{}, false, err

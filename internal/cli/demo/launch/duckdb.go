@@ -2,6 +2,7 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 
@@ -19,8 +20,8 @@ func duckDBSetting(e *process.Env) string {
 
 func (o *Options) installer(e *process.Env) demo.Installer {
 	return func(ctx context.Context, progress func(string)) error {
-		if _, err := install.Find(e.Variable(duckdbinstall.DirVariable)); err == nil {
-			return nil
+		if _, err := install.Find(e.Variable(duckdbinstall.DirVariable)); !errors.Is(err, install.ErrNotInstalled) {
+			return err
 		}
 
 		missing := fmt.Errorf("this query needs DuckDB: run `%s duckdb install`", shellword.Quote(os.Args[0]))
